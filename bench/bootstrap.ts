@@ -4,7 +4,7 @@ import type { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
 import { alternate, printTable, runsOf } from './compare.ts';
 import { PlainCluster } from './plain-cluster.ts';
-import { tuningOfE2d } from './tuning.ts';
+import { e2dTuningFlags } from './tuning.ts';
 
 interface Startable {
   readonly nodes: readonly { readonly gateway: EtcdGateway }[];
@@ -30,7 +30,7 @@ async function secondsUntilReadable(cluster: Startable): Promise<number> {
   }
 }
 
-const flags = await tuningOfE2d();
+const flags = await e2dTuningFlags();
 const figures = await alternate(runsOf(process.argv, 15), {
   e2d: () => secondsUntilReadable(new TestCluster({ size: 3, defaultTimeouts: true })),
   reference: () => secondsUntilReadable(new PlainCluster(3, flags)),

@@ -6,7 +6,7 @@ import { rename } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
 import { TestCluster } from '../test/support/cluster.ts';
-import { fileShelf } from '../test/support/shelf.ts';
+import { fileTestStore } from '../test/support/shelf.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
 import { printTable, type Row, runsOf } from './compare.ts';
 import { cpuSeconds, residentMb } from './process-use.ts';
@@ -17,7 +17,7 @@ const keysPerRequest = 100;
 const value = Buffer.alloc(100, 'v');
 
 const windows = runsOf(process.argv, 3);
-const { folder, shelf, remove } = fileShelf();
+const { folder, shelf, remove } = fileTestStore();
 const cluster = new TestCluster({ size: 1, defaultTimeouts: true, flags: shelf.access });
 const node = cluster.node(0);
 const client = new Etcd3({ hosts: node.endpoint });

@@ -40,7 +40,7 @@ async function rateOf(
   return done / seconds;
 }
 
-function megabytesOfEtcd(): number {
+function etcdMemoryMb(): number {
   const [, pages = 0] = readFileSync(`/proc/${cluster.member(0).pid}/statm`, 'latin1')
     .split(' ')
     .map(Number);
@@ -69,7 +69,7 @@ try {
   await db.rows.find({ note: megabyte }).delete();
   const left = many - (await db.rows.find().count());
   await db.rows.insertMany(Array.from({ length: left }, () => fresh()));
-  tell(`memory of etcd with ${many} rows of 150 bytes`, megabytesOfEtcd(), 'MB');
+  tell(`memory of etcd with ${many} rows of 150 bytes`, etcdMemoryMb(), 'MB');
   tell('reading them all', await msOf(() => db.rows.find({ note: 'none' }).all()), 'ms');
   tell('counting them', await msOf(() => db.rows.find().count()), 'ms');
   const last = db.rows.find().orderBy('id', 'descending');

@@ -4,9 +4,9 @@ import { runE2d } from '../test/support/test-node.ts';
 import { alternate, type Measurement, megabytesOf, printTable, runsOf } from './compare.ts';
 import { fill } from './filled-etcd.ts';
 import { growByScript, initialClusterOf, PlainCluster } from './plain-cluster.ts';
-import { tuningOfE2d } from './tuning.ts';
+import { e2dTuningFlags } from './tuning.ts';
 
-const tuning = await tuningOfE2d();
+const tuning = await e2dTuningFlags();
 const megabytes = megabytesOf(process.argv, 100);
 
 /** The other nodes are already running as standbys. Timing starts at the resize request. */

@@ -9,12 +9,12 @@ import { waitUntil } from '../test/support/wait-until.ts';
 import { alternate, type Measurement, printTable, type Row, runsOf } from './compare.ts';
 import { PlainCluster, type PlainMember, replaceByScript } from './plain-cluster.ts';
 import { type Role, roleHolder } from './roles.ts';
-import { tuningOfE2d } from './tuning.ts';
+import { e2dTuningFlags } from './tuning.ts';
 
 /** etcd rejects membership changes until all members have been connected for 5 s. */
 const settlingMs = 6_000;
 
-const flags = await tuningOfE2d();
+const flags = await e2dTuningFlags();
 const runs = runsOf(process.argv, 7);
 
 /** Timing starts at the restart on the empty disk, right after the kill and the disk loss. */

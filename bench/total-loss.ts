@@ -20,10 +20,10 @@ import { alternate, megabytesOf, printTable, type Row, runsOf } from './compare.
 import { settleDisk } from './disk.ts';
 import { withDatabase } from './filled-etcd.ts';
 import { PlainCluster } from './plain-cluster.ts';
-import { tuningOfE2d } from './tuning.ts';
+import { e2dTuningFlags } from './tuning.ts';
 
 const run = promisify(execFile);
-const flags = await tuningOfE2d();
+const flags = await e2dTuningFlags();
 const largeQuota = '--quota-backend-bytes=4294967296';
 
 async function compare(megabytes: number, runs: number): Promise<Row> {

@@ -9,7 +9,7 @@ const tuning =
  * Reads the tuning flags that e2d passes to etcd from a running etcd's command line, so that the
  * reference cluster can use the same ones.
  */
-export async function tuningOfE2d(): Promise<readonly string[]> {
+export async function e2dTuningFlags(): Promise<readonly string[]> {
   const cluster = new TestCluster({ size: 1, defaultTimeouts: true });
   try {
     await cluster.startHealthy();

@@ -8,7 +8,7 @@ import { TestCluster } from '../test/support/cluster.ts';
 import { runE2d } from '../test/support/test-node.ts';
 import { alternate, printTable, runsOf } from './compare.ts';
 import { PlainCluster, restartByScript } from './plain-cluster.ts';
-import { tuningOfE2d } from './tuning.ts';
+import { e2dTuningFlags } from './tuning.ts';
 
 const quietSeconds = 30;
 const versions = ['3.5.16', '3.5.30'] as const;
@@ -24,7 +24,7 @@ function onProgress(): void {}
 delete process.env['E2D_ETCD_BIN_DIR'];
 const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', versions[0]];
 const cluster = new TestCluster({ size: 3, defaultTimeouts: true, flags });
-const reference = new PlainCluster(3, await tuningOfE2d());
+const reference = new PlainCluster(3, await e2dTuningFlags());
 
 /** Each upgrade switches to the other version. */
 const walks = { e2d: 0, reference: 0 };

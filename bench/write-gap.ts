@@ -12,9 +12,9 @@ import { waitUntil } from '../test/support/wait-until.ts';
 import { alternate, printTable, type Row, runsOf } from './compare.ts';
 import { handOverByScript, PlainCluster } from './plain-cluster.ts';
 import { type Role, roleHolder } from './roles.ts';
-import { tuningOfE2d } from './tuning.ts';
+import { e2dTuningFlags } from './tuning.ts';
 
-const flags = await tuningOfE2d();
+const flags = await e2dTuningFlags();
 const runs = runsOf(process.argv, 15);
 const writeEveryMs = 10;
 const writeTimeoutMs = 500;

@@ -1,5 +1,5 @@
 /** The desired state that operators requested. The cluster record and each identity hold a copy. */
-export interface ClusterOrders {
+export interface ClusterDesiredState {
   /** The number of voters that the cluster was created with, or has reached since. */
   readonly requiredSize: number;
   /** The size that an operator requested. Absent once it is reached. */
@@ -45,12 +45,12 @@ const names = {
   edition: true,
   settings: true,
   wantedSettings: true,
-} as const satisfies Record<keyof ClusterOrders, true>;
+} as const satisfies Record<keyof ClusterDesiredState, true>;
 
 /** Returns only the desired-state fields, always in the same order. */
-export function ordersIn(orders: ClusterOrders): ClusterOrders {
+export function desiredStateIn(orders: ClusterDesiredState): ClusterDesiredState {
   const given = Object.keys(names)
-    .map((name) => [name, orders[name as keyof ClusterOrders]] as const)
+    .map((name) => [name, orders[name as keyof ClusterDesiredState]] as const)
     .filter(([, value]) => value !== undefined);
-  return Object.fromEntries(given) as unknown as ClusterOrders;
+  return Object.fromEntries(given) as unknown as ClusterDesiredState;
 }

@@ -1,6 +1,6 @@
 /** Every fact that a node can know, as plain JSON. `atMs` is the node's own monotonic clock. */
 
-import type { ClusterOrders, EtcdSettings } from './cluster-orders.ts';
+import type { ClusterDesiredState, EtcdSettings } from './cluster-orders.ts';
 import type { Ancestor, LineageParent } from './lineage-facts.ts';
 import type { FailedSettings } from './rolling-restart/fallback.ts';
 import type { VersionCopy } from './version-copy.ts';
@@ -88,7 +88,7 @@ export interface Peer {
    */
   readonly parentLineage?: string;
   /**
-   * The `kinMark` of each lineage before the parent. Absent if there is none or none is announced.
+   * The `ancestorMark` of each lineage before the parent. Absent if there is none or none is announced.
    */
   readonly kin?: readonly string[];
   /** An operator discarded another lineage in favour of this peer's lineage (S15). */
@@ -249,12 +249,12 @@ export interface PinnedSnapshot {
  * - `rebuild`: rebuild a cluster from one node after permanent quorum loss (S15)
  * - `callOff`: cancel this node's own rollback request, or a plan whose coordinator is gone
  */
-export interface RestoreOrder
+export interface OperatorRestoreRequest
   extends Pick<PinnedSnapshot, 'successor'>,
     Partial<Pick<VersionCopy, 'etcdVersion'>> {
   readonly kind: 'approve' | 'goBack' | 'rebuild' | 'callOff';
   /**
-   * A snapshot id, or the name of a point in time after it (see `nameOfMoment`). Null means the
+   * A snapshot id, or the name of a point in time after it (see `restorePointName`). Null means the
    * newest snapshot that passes verification or, for a rebuild, this node's own data.
    */
   readonly snapshotId: string | null;
@@ -295,7 +295,7 @@ export interface EtcdLaunch {
  * A node's identity, as e2d stores it in the state dir. For a member, the desired state comes from
  * the cluster record. Before the node joins, it has only the size that it was started with.
  */
-export interface Identity extends ClusterOrders {
+export interface Identity extends ClusterDesiredState {
   readonly nodeId: string;
   readonly name: string;
   readonly peerUrl: string;
@@ -355,7 +355,7 @@ export interface PinnedPlan {
 }
 
 /** The record of a cluster, kept in etcd at `/_e2d/cluster`. */
-export interface ClusterRecord extends ClusterOrders {
+export interface ClusterRecord extends ClusterDesiredState {
   readonly lineage: string;
   /** The lineage and snapshot that it was restored from. Absent for a bootstrapped cluster. */
   readonly parent?: LineageParent;
@@ -376,7 +376,7 @@ export interface Successor {
 }
 
 /** A summary of a cluster, for messages to an operator. */
-export interface ClusterSketch extends KnownCluster {
+export interface ClusterSummary extends KnownCluster {
   /** Null if the cluster record does not provide it. */
   readonly requiredSize: number | null;
 }
@@ -392,14 +392,14 @@ export type ClusterAnswer =
        */
       readonly refused?: readonly string[];
       /** A cluster without quorum whose etcd reports that an operator discarded ours for it. */
-      readonly heir?: Heir;
+      readonly heir?: ReplacementCluster;
       /**
        * This cluster answered, but another that may be ours did not, so nothing is decided (S22).
        */
       readonly candidate?: ClusterId;
     }
   /** Several clusters answered, and nothing shows which one this node belongs to (S22). */
-  | { readonly kind: 'several'; readonly clusters: readonly ClusterSketch[] }
+  | { readonly kind: 'several'; readonly clusters: readonly ClusterSummary[] }
   | {
       readonly kind: 'answers';
       readonly clusterId: ClusterId;
@@ -411,7 +411,7 @@ export type ClusterAnswer =
     };
 
 /** A cluster that was built to replace another, as reported by one of its members. */
-export interface Heir extends MemberList {
+export interface ReplacementCluster extends MemberList {
   readonly record: ClusterRecord | null;
 }
 

@@ -7,12 +7,12 @@ export function markOf(id: MemberId, url: string): string {
   return digestOf(id).slice(-4) + digestOf(address).slice(-4);
 }
 
-export function isOfOneMember(a: string, b: string): boolean {
+export function marksHaveSameMember(a: string, b: string): boolean {
   return a.slice(0, 4) === b.slice(0, 4);
 }
 
 /** Tells whether a peer's data may belong to this member. True if the peer announces no marks. */
 export function mayBeMember({ memberMarks }: Pick<Peer, 'memberMarks'>, id: MemberId): boolean {
   const [own] = memberMarks ?? [];
-  return own === undefined || isOfOneMember(own, markOf(id, ''));
+  return own === undefined || marksHaveSameMember(own, markOf(id, ''));
 }

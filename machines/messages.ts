@@ -5,7 +5,7 @@ import type {
   EtcdLaunch,
   Fault,
   Identity,
-  RestoreOrder,
+  OperatorRestoreRequest,
 } from './facts.ts';
 import type { PlanStep } from './lifecycle/plan.ts';
 import type { ChangeOutcome } from './membership/effects.ts';
@@ -23,7 +23,7 @@ export interface Messages {
   /** The coming stop will leave the cluster without quorum, so it needs a last snapshot. */
   'quorum.ending': undefined;
   'restoreRequest.accepted': undefined;
-  'restoreRequest.withdrawn': RestoreOrder | null;
+  'restoreRequest.withdrawn': OperatorRestoreRequest | null;
   /** An operator has requested different etcd settings. */
   'settings.requested': undefined;
 
@@ -48,7 +48,7 @@ export interface Messages {
   'restore.incomplete': undefined;
   /** Another node coordinates a restore that needs this one. */
   'restore.joined': undefined;
-  'restore.commanded': RestoreOrder;
+  'restore.commanded': OperatorRestoreRequest;
 
   // Results that belong to another chart.
   'error.reported': Fault;

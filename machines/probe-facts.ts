@@ -1,4 +1,4 @@
-import type { ClusterOrders } from './cluster-orders.ts';
+import type { ClusterDesiredState } from './cluster-orders.ts';
 import type { ClusterRecord, Fault, MemberStatus } from './facts.ts';
 import type { DataVerdict } from './membership/judge-data.ts';
 import type { SeenPause } from './pause-facts.ts';
@@ -12,7 +12,7 @@ export interface OwnProbe {
   /** Absent if the cluster is not paused, or if the linearizable read failed. */
   readonly pause?: SeenPause;
   /** The desired state from the cluster record. Absent if the record is missing or unreadable. */
-  readonly size?: RecordedOrders;
+  readonly size?: RecordedDesiredState;
   /** etcd does not allow this e2d to read whether the cluster is paused. */
   readonly pauseIsHidden?: true;
   /** No new snapshot has reached the backup store for a long time, although there were writes. */
@@ -28,7 +28,7 @@ export interface OwnProbe {
 }
 
 /** The desired state in a cluster record, and the record's lineage. */
-export type RecordedOrders = ClusterOrders & Pick<ClusterRecord, 'lineage'>;
+export type RecordedDesiredState = ClusterDesiredState & Pick<ClusterRecord, 'lineage'>;
 
 /** What a cloud provider reports about a machine. */
 export interface CloudPlace {

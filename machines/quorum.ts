@@ -62,7 +62,7 @@ export function isSameAddress(a: string, b: string): boolean {
 }
 
 /** Tells whether a URL is a loopback address. Every machine has that, so it identifies none. */
-export function isEverybodys(url: string): boolean {
+export function isLoopbackPeerUrl(url: string): boolean {
   return /^https?:\/\/(127\.0\.0\.1|localhost|\[::1\])(:|\/|$)/i.test(url);
 }
 
@@ -76,7 +76,7 @@ export function isListedAt({ peerUrls }: Pick<Member, 'peerUrls'>, peerUrl: stri
  * own etcd announces it. The peer URL was listed by others, and may name the same machine
  * differently.
  */
-export function isBeside(
+export function isNodeOfMember(
   { peerUrl, clientUrl }: Pick<Peer, 'peerUrl' | 'clientUrl'>,
   member: Pick<Member, 'peerUrls' | 'clientUrls'>,
 ): boolean {

@@ -1,4 +1,4 @@
-import type { SnapshotProof } from './backup/snapshot-facts.ts';
+import type { SnapshotRestoreTest } from './backup/snapshot-facts.ts';
 import type { DataCheck, OwnData } from './disk-facts.ts';
 import type { ClusterId, MemberId, Peer, Salvage, Successor } from './facts.ts';
 import type { Pause } from './pause-facts.ts';
@@ -99,7 +99,7 @@ interface EtcdReport {
   readonly alarms: readonly string[] | null;
   /** The members that the data on disk lists. Present only while etcd itself lists none. */
   readonly membersInData?: readonly Pick<MemberReport, 'id' | 'name' | 'peerUrl'>[];
-  readonly room: RoomReport | null;
+  readonly room: QuotaUsageReport | null;
   /** Absent in reports of earlier versions. */
   readonly crashes?: CrashReport;
   /** True if etcd rejects e2d's credentials. Absent in reports of earlier versions. */
@@ -138,7 +138,7 @@ export interface SyncReport {
 }
 
 /** The size of etcd's database, the part in use, and the quota at which etcd refuses writes. */
-export interface RoomReport {
+export interface QuotaUsageReport {
   readonly sizeBytes: number;
   readonly inUseBytes: number;
   readonly quotaBytes: number;
@@ -274,7 +274,7 @@ export interface SnapshotReport {
   readonly failures: number;
   readonly fault: string | null;
   readonly retention: RetentionReport | null;
-  readonly proof: ProofReport | null;
+  readonly proof: RestoreTestReport | null;
   /** Why the last restore test could not be completed. This says nothing about the snapshot. */
   readonly proofFault: string | null;
   /**
@@ -355,9 +355,9 @@ export interface RetentionReport {
   readonly ageMs: number;
 }
 
-export interface ProofReport {
+export interface RestoreTestReport {
   readonly snapshotId: string;
-  readonly outcome: SnapshotProof['outcome'];
+  readonly outcome: SnapshotRestoreTest['outcome'];
   readonly sentence: string;
   /** In UTC, by the clock of the node that ran the restore test. */
   readonly provenAt: string;

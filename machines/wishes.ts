@@ -11,7 +11,7 @@ export interface Wish {
 }
 
 /** Returns the message for a change that a shadow would have made, with its reason. */
-export function wishInWords({ words }: Pick<Wish, 'words'>, because: string): string {
+export function shadowChangeMessage({ words }: Pick<Wish, 'words'>, because: string): string {
   return `e2d would have ${words}: ${because}${because.endsWith('?') ? '' : '.'}`;
 }
 

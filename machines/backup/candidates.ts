@@ -1,4 +1,4 @@
-import { defectOf, isCutShort, versionObstacle } from './defects.ts';
+import { defectOf, isCutShort, snapshotVersionBlocker } from './defects.ts';
 import { currentLineage, type Judged, lineageFrom, lineagesSince } from './lineages.ts';
 import { mayBeNewer } from './past.ts';
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
@@ -18,7 +18,7 @@ export interface CandidatesRequest {
   readonly keyIds: readonly string[];
 }
 
-export interface PassedOver {
+export interface SkippedSnapshot {
   readonly id: string;
   /** Why the snapshot was not chosen. */
   readonly sentence: string;
@@ -29,9 +29,9 @@ export interface Candidates {
   readonly candidates: readonly SnapshotEntry[];
   /** Why each candidate may be restored, by snapshot id. */
   readonly reasons: ReadonlyMap<string, string>;
-  readonly passedOver: readonly PassedOver[];
+  readonly passedOver: readonly SkippedSnapshot[];
   /** The entries of `passedOver` that would rank above the first candidate if they were usable. */
-  readonly obstructed: readonly PassedOver[];
+  readonly obstructed: readonly SkippedSnapshot[];
   /**
    * Snapshots that may be newer than the first candidate but cannot be read right now. Only an
    * operator may skip them (S1).
@@ -52,8 +52,8 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
   if (current.kind === 'ambiguous') return withoutCandidates(current.leaves);
   if (since.length > 1) return withoutCandidates(since);
   const fit: Judged[] = [];
-  const passedOver: PassedOver[] = [];
-  const obstructed: PassedOver[] = [];
+  const passedOver: SkippedSnapshot[] = [];
+  const obstructed: SkippedSnapshot[] = [];
   for (const judged of current.order) {
     const obstacle = obstacleTo(judged.entry, request);
     if (obstacle === null) fit.push(judged);
@@ -68,7 +68,7 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
     ({ lineage }) => lineage === null || request.lineage === null || lineage === current.lineage,
   );
   const unread = concerned.map(({ id, problem }) => ({ id, sentence: problem }));
-  const unopened = first === undefined ? [] : whatMayOpen(current.order, obstructed);
+  const unopened = first === undefined ? [] : possiblyIntactSnapshots(current.order, obstructed);
   return {
     candidates: fit.map(({ entry }) => entry),
     inDoubt: [...unopened, ...concerned.filter(({ isBroken }) => !isBroken)],
@@ -84,9 +84,9 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
  * upload never causes but an unfinished copy of the backup store does. Or this node may be unable
  * to open it, because rebuilt machines can have an older etcd or lack the current key.
  */
-function whatMayOpen(
+function possiblyIntactSnapshots(
   order: readonly Judged[],
-  obstructed: readonly PassedOver[],
+  obstructed: readonly SkippedSnapshot[],
 ): readonly UnknownSnapshot[] {
   return obstructed.flatMap(({ id, sentence }) => {
     const entry = order.find((judged) => judged.entry.id === id)?.entry;
@@ -115,11 +115,13 @@ type Means = Pick<CandidatesRequest, 'etcdVersion' | 'keyIds'>;
 /** Says why a snapshot cannot be restored with this etcd and these keys; null if it can. */
 export function obstacleTo(entry: SnapshotEntry, request: Means): string | null {
   return (
-    defectOf(entry) ?? versionObstacle(entry, request.etcdVersion) ?? keyObstacle(entry, request)
+    defectOf(entry) ??
+    snapshotVersionBlocker(entry, request.etcdVersion) ??
+    snapshotKeyBlocker(entry, request)
   );
 }
 
-function keyObstacle(entry: SnapshotEntry, { keyIds }: Means): string | null {
+function snapshotKeyBlocker(entry: SnapshotEntry, { keyIds }: Means): string | null {
   const keyId = entry.kind === 'e2d' ? entry.record.encryptionKeyId : null;
   if (keyId === null || keyIds.includes(keyId)) return null;
   const given = keyIds.length === 0 ? 'none was given' : `given: ${keyIds.join(', ')}`;

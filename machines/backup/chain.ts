@@ -1,5 +1,5 @@
 /** The directory in the backup store that holds the change logs, separate from the snapshots. */
-export const chainFolder = 'e2d.chain';
+export const changeLogDirectory = 'e2d.chain';
 
 /** An etcd event, with everything a restore needs to replay and verify it. */
 export type StoredEvent =

@@ -1,5 +1,5 @@
 import type { SnapshotEntry } from './snapshot-entry.ts';
-import type { ProofRecord } from './snapshot-record.ts';
+import type { RestoreTestRecord } from './snapshot-record.ts';
 
 /** Describes what the listing shows to be wrong with a snapshot. Returns null if nothing is. */
 export function defectOf(entry: SnapshotEntry): string | null {
@@ -26,7 +26,7 @@ export function isCutShort(entry: SnapshotEntry): boolean {
  * Data from a newer minor version must not be opened by an older etcd. Patch versions do not change
  * the data format.
  */
-export function versionObstacle(entry: SnapshotEntry, installed: string): string | null {
+export function snapshotVersionBlocker(entry: SnapshotEntry, installed: string): string | null {
   if (entry.kind === 'single') return null;
   const version = entry.kind === 'e2d' ? entry.record.etcdVersion : entry.etcdVersion;
   const theirs = minorOf(version);
@@ -57,6 +57,9 @@ function minorOf(version: string): { major: number; minor: number } | null {
  * Returns the outcome of a restore test as it is reported. The test also counts as failed if the
  * snapshot is intact but its change log is unusable. The snapshot itself can still be restored.
  */
-export function outcomeTold({ outcome, withoutChanges }: ProofRecord): ProofRecord['outcome'] {
+export function reportedTestOutcome({
+  outcome,
+  withoutChanges,
+}: RestoreTestRecord): RestoreTestRecord['outcome'] {
   return withoutChanges === undefined ? outcome : 'failed';
 }

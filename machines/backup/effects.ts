@@ -1,16 +1,16 @@
-import type { Through } from '../membership/effects.ts';
+import type { ClusterEndpoints } from '../membership/effects.ts';
 import { effect, observer } from '../runtime/declare.ts';
 import type {
-  ProofStatus,
   PruneResult,
-  SnapshotProof,
+  RestoreTestStatus,
+  SnapshotRestoreTest,
   StoredChanges,
   TakenSnapshot,
 } from './snapshot-facts.ts';
 
 export const backupActors = {
   takeSnapshot: effect<
-    Through & {
+    ClusterEndpoints & {
       readonly trigger: 'interval' | 'before-change' | 'after-restore';
       /** The cloud ids of the machines, by peer URL. */
       readonly machines?: Readonly<Record<string, string>>;
@@ -41,10 +41,10 @@ export const backupActors = {
   thinStore: effect<{ readonly lineage: string }, PruneResult>(
     'Prunes old snapshots of the lineage according to the retention rules.',
   ),
-  readProofs: effect<{ readonly lineage: string }, ProofStatus>(
+  readProofs: effect<{ readonly lineage: string }, RestoreTestStatus>(
     'Reads which snapshots were restore-tested, and when.',
   ),
-  proveSnapshot: effect<{ readonly snapshotId: string }, SnapshotProof>(
+  proveSnapshot: effect<{ readonly snapshotId: string }, SnapshotRestoreTest>(
     'Restores a snapshot into a scratch etcd, verifies its data, and measures the time.',
   ),
 

@@ -2,7 +2,7 @@ import type { Fault } from '../facts.ts';
 import type {
   FollowedChanges,
   PruneResult,
-  SnapshotProof,
+  SnapshotRestoreTest,
   StoredChanges,
   TakenSnapshot,
 } from './snapshot-facts.ts';
@@ -16,7 +16,7 @@ export interface SnapshotFacts {
   readonly fault: Fault | null;
   readonly thinnedAtMs: number | null;
   readonly thinning: PruneResult | null;
-  readonly proof: SnapshotProof | null;
+  readonly proof: SnapshotRestoreTest | null;
   /** The newest snapshot, if a restore test is due. Null if the last test is recent enough. */
   readonly toProve: string | null;
   readonly proofFault: Fault | null;

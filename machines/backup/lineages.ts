@@ -1,6 +1,6 @@
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { markOf } from './snapshot-id.ts';
-import { areOfOneHistory, byTime, type E2dEntry, histories } from './snapshot-order.ts';
+import { areInSameHistory, byTime, type E2dEntry, histories } from './snapshot-order.ts';
 
 /** A snapshot, with a message that says why it may or may not be restored. */
 export interface Judged {
@@ -92,7 +92,7 @@ export function lineagesSince(entries: readonly SnapshotEntry[], known: string):
   for (const earlier of found) {
     const before = lineages.get(earlier);
     if (before === undefined) continue;
-    const heirs = [...lineages.values()].filter((one) => takesUp(one, before));
+    const heirs = [...lineages.values()].filter((one) => continuesLineage(one, before));
     for (const { name } of heirs) if (!found.includes(name)) found.push(name);
   }
   return found;
@@ -108,7 +108,7 @@ export function heirsOf(entries: readonly SnapshotEntry[], name: string): readon
   return [...lineages.values()].flatMap((heir) => {
     const { parent } = heir;
     if (parent?.lineage !== name || parent.isByHand) return [];
-    return parent.replaces !== undefined || takesUp(heir, before) ? [parent] : [];
+    return parent.replaces !== undefined || continuesLineage(heir, before) ? [parent] : [];
   });
 }
 
@@ -167,7 +167,7 @@ function leavesOf(lineages: Lineages): string[] {
   const all = [...lineages.values()];
   const isOver = (lineage: Lineage) =>
     all.some(({ parent }) => parent?.replaces === lineage.name) ||
-    all.some((child) => takesUp(child, lineage));
+    all.some((child) => continuesLineage(child, lineage));
   const leaves = all.filter((lineage) => !isOver(lineage)).map(({ name }) => name);
   const reached = new Set(leaves.flatMap((name) => pathOf(lineages, name)));
   const isGivenUp = (name: string) => reached.has(successorOf(lineages, name));
@@ -179,8 +179,10 @@ function leavesOf(lineages: Lineages): string[] {
  * Tells whether a lineage may be the continuation of `before` after a restore. A manually restored
  * lineage never is, because it may run alongside the original cluster.
  */
-function takesUp({ parent }: Lineage, before: Lineage): boolean {
-  return parent?.lineage === before.name && !parent.isByHand && !wentOn(before, parent);
+function continuesLineage({ parent }: Lineage, before: Lineage): boolean {
+  return (
+    parent?.lineage === before.name && !parent.isByHand && !continuedAfterRestore(before, parent)
+  );
 }
 
 /**
@@ -188,7 +190,7 @@ function takesUp({ parent }: Lineage, before: Lineage): boolean {
  * snapshots or changes newer than those that the child discarded. If so, it was copied (perhaps for
  * a drill) and not replaced, and its writes may be the real ones. This uses no clock.
  */
-function wentOn({ entries }: Lineage, restoredFrom: Parent): boolean {
+function continuedAfterRestore({ entries }: Lineage, restoredFrom: Parent): boolean {
   const { leftBehind, ...point } = restoredFrom;
   const origin = entries.find(({ id }) => id === point.snapshotId);
   if (leftBehind === undefined && (origin?.changesUpTo ?? 0) > point.revision) return true;
@@ -245,7 +247,7 @@ function upTo(from: Point | null, newestFirst: readonly E2dEntry[]): readonly E2
   }
   return newestFirst.filter(
     (entry, at) =>
-      at >= place || (areOfOneHistory(entry, origin) && entry.record.revision < from.revision),
+      at >= place || (areInSameHistory(entry, origin) && entry.record.revision < from.revision),
   );
 }
 

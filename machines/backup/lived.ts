@@ -15,7 +15,10 @@ export interface History {
  * Returns the histories that a cluster went through, the latest first. They include those that an
  * operator discarded with a restore, because the cluster was in them until then.
  */
-export function livedBy(entries: readonly SnapshotEntry[], lineage: string): readonly History[] {
+export function historiesOfLineage(
+  entries: readonly SnapshotEntry[],
+  lineage: string,
+): readonly History[] {
   const lineages = histories(entries);
   const lived: History[] = [];
   const passed = new Set<string>();
@@ -45,7 +48,7 @@ function isVersionCopy({ record }: E2dEntry): boolean {
 /** Returns the history that a snapshot belongs to. */
 export function historyOf(entry: E2dEntry, entries: readonly SnapshotEntry[]): History {
   const { lineage } = entry.record;
-  const found = livedBy(entries, lineage).find(({ snapshots }) =>
+  const found = historiesOfLineage(entries, lineage).find(({ snapshots }) =>
     snapshots.some(({ id }) => id === entry.id),
   );
   return found ?? { lineage, snapshots: [entry] };

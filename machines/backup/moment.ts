@@ -45,7 +45,7 @@ interface Restored {
 }
 
 /** Describes a point in time for a message, such as "revision 7". */
-export function momentInWords(moment: Moment): string {
+export function describePointInTime(moment: Moment): string {
   if (moment.kind === 'latest') return 'the latest revision';
   if (moment.kind === 'revision') return `revision ${moment.revision}`;
   return new Date(moment.timeMs).toISOString();

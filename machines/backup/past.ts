@@ -5,7 +5,7 @@ import { defectOf } from './defects.ts';
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
 import { markOf, parseSnapshotId, timeOfName } from './snapshot-id.ts';
 import {
-  areOfOneHistory,
+  areInSameHistory,
   type E2dEntry,
   histories,
   isBehind,
@@ -36,9 +36,9 @@ interface Seen {
 }
 
 /** Larger than the number of rollbacks that any cluster will have. */
-const BEYOND_DOUBT = 1_000;
+const SAFE_ORDINAL_STEP = 1_000;
 
-export function pastOf({ entries, unknown }: Seen, lineage: string): Past {
+export function storedLineageState({ entries, unknown }: Seen, lineage: string): Past {
   const newest = histories(entries).get(lineage)?.[0] ?? null;
   const own = unknown.filter((one) => one.isOwn && (one.lineage ?? lineage) === lineage);
   return { newest, isInDoubt: own.some((one) => newest === null || mayBeNewer(one, newest)) };
@@ -98,7 +98,7 @@ export function leftBehindBy(
   if (entry.kind !== 'e2d') return {};
   const newest = histories(entries).get(entry.record.lineage)?.[0];
   if (newest === undefined) return {};
-  const isPassed = areOfOneHistory(newest, entry) && newest.record.revision < revision;
+  const isPassed = areInSameHistory(newest, entry) && newest.record.revision < revision;
   if (!isNamed && (newest.id === entry.id || isPassed)) return {};
   return { leftBehind: markOf(newest.id) };
 }
@@ -152,7 +152,7 @@ export function mayBeNewer(
 export function ordinalAfter(past: Past, now: LogPosition): number {
   const { newest, isInDoubt } = past;
   const latest = newest?.record.ordinal ?? 0;
-  if (isInDoubt) return latest + BEYOND_DOUBT;
+  if (isInDoubt) return latest + SAFE_ORDINAL_STEP;
   return wasRolledBack(past, now) ? latest + 1 : latest;
 }
 

@@ -1,7 +1,7 @@
 import type { ClusterView } from '../context.ts';
 import type { Peer } from '../facts.ts';
 import { isResponsibleNode, isSettled, ownStatus } from '../member/status.ts';
-import { isBeside } from '../quorum.ts';
+import { isNodeOfMember } from '../quorum.ts';
 
 /**
  * The steward takes the snapshots once it is a settled voter. Another node takes over if the
@@ -24,7 +24,7 @@ function snapshotsDoNotArrive(peer: Peer, { probe, observation }: ClusterView): 
   if (!probe?.snapshotsAreMissed || !('leaderId' in probe.status)) return false;
   const { leaderId } = probe.status;
   const leader = observation?.members.find(({ id }) => id === leaderId);
-  return leader !== undefined && isBeside(peer, leader);
+  return leader !== undefined && isNodeOfMember(peer, leader);
 }
 
 export function snapshotsAreNotOurs(context: ClusterView): boolean {

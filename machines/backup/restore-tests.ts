@@ -3,7 +3,7 @@ import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { changeLogEndsSoon } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
 import { snapshotsAreOurs } from './responsibility.ts';
-import type { ProofStatus, SnapshotProof } from './snapshot-facts.ts';
+import type { RestoreTestStatus, SnapshotRestoreTest } from './snapshot-facts.ts';
 import { withSnapshotFacts } from './taking-snapshots.ts';
 
 export function restoreTestsAreOurs(context: BackupContext): boolean {
@@ -39,7 +39,10 @@ export function restoreTestRequest({ backup }: BackupContext): EffectInput<'prov
  * Schedules a test of the newest snapshot if the last test is too old. The test runs early if a new
  * snapshot is imminent, so that it covers a full change log instead of an almost empty one.
  */
-export function recordRestoreTests(context: BackupContext, status: ProofStatus): BackupUpdate {
+export function recordRestoreTests(
+  context: BackupContext,
+  status: RestoreTestStatus,
+): BackupUpdate {
   const { latest, ageMs, newestId } = status;
   const { verifyIntervalMs: allowedMs = null, fullIntervalMs = 0 } =
     context.settings.snapshots ?? {};
@@ -55,7 +58,10 @@ export function recordRestoreTests(context: BackupContext, status: ProofStatus):
   });
 }
 
-export function recordRestoreTest(context: BackupContext, proof: SnapshotProof): BackupUpdate {
+export function recordRestoreTest(
+  context: BackupContext,
+  proof: SnapshotRestoreTest,
+): BackupUpdate {
   return withSnapshotFacts(context, { proof, toProve: null, proofFault: null });
 }
 

@@ -73,7 +73,7 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
       ? { id: entry.id, keep: false, reason: whyDropped(entry, policy, facts) }
       : { id: entry.id, keep: true, reason };
   });
-  const withdrawn = withdrawnFrom(facts, kept);
+  const withdrawn = countPrunedEarly(facts, kept);
   if (force || withdrawn < ALARMING_COUNT || withdrawn * 2 <= entries.length) {
     const stays = (entry: E2dEntry) => kept.has(entry) && keepsChanges(entry, policy, facts);
     const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !stays(entry));
@@ -82,7 +82,7 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
   const refusal =
     `Nothing is removed (S6): ${withdrawn} of the ${entries.length} snapshots of lineage ` +
     `${lineage} would go that the policy under which they were taken still keeps.`;
-  return { verdicts: verdicts.map(stayAll), unchained: [], refusal };
+  return { verdicts: verdicts.map(keepAfterRefusal), unchained: [], refusal };
 }
 
 function factsOf(request: RetentionRequest): LineageFacts {
@@ -221,7 +221,7 @@ function whyDropped(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFact
 /**
  * Counts the snapshots that would be pruned although the policy they were taken under keeps them.
  */
-function withdrawnFrom(facts: LineageFacts, kept: ReadonlyMap<E2dEntry, string>): number {
+function countPrunedEarly(facts: LineageFacts, kept: ReadonlyMap<E2dEntry, string>): number {
   const under = new Map<string, ReadonlyMap<E2dEntry, string>>();
   return facts.entries.filter((entry) => {
     const { retention } = entry.record;
@@ -232,7 +232,7 @@ function withdrawnFrom(facts: LineageFacts, kept: ReadonlyMap<E2dEntry, string>)
   }).length;
 }
 
-function stayAll(verdict: Verdict): Verdict {
+function keepAfterRefusal(verdict: Verdict): Verdict {
   if (verdict.keep) return verdict;
   const reason = `It stays because the plan is refused; else: ${verdict.reason}`;
   return { ...verdict, keep: true, reason };

@@ -12,7 +12,7 @@ export interface RollBack {
 }
 
 /** How long an operator is warned about a rollback, which may have been a mistake. */
-const toldForMs = 7 * 86_400_000;
+const rollbackWarningMs = 7 * 86_400_000;
 
 /** Finds all rollbacks in a cluster's history, latest first. */
 export function rollBacksIn(newestFirst: readonly E2dEntry[]): readonly RollBack[] {
@@ -35,5 +35,7 @@ export function recentRollBack(
   if (current.kind === 'ambiguous') return null;
   const sound = current.order.map(({ entry }) => entry).filter((entry) => defectOf(entry) === null);
   const [latest] = rollBacksIn(sound.filter(isE2dEntry));
-  return latest !== undefined && nowMs - takenAtMs(latest.since) <= toldForMs ? latest : null;
+  return latest !== undefined && nowMs - takenAtMs(latest.since) <= rollbackWarningMs
+    ? latest
+    : null;
 }

@@ -1,4 +1,4 @@
-import type { ProofRecord, SnapshotRecord } from './snapshot-record.ts';
+import type { RestoreTestRecord, SnapshotRecord } from './snapshot-record.ts';
 
 /** A complete snapshot in the backup store, written by e2d or by another tool. */
 export type SnapshotEntry = {
@@ -12,7 +12,7 @@ export type SnapshotEntry = {
       readonly kind: 'e2d';
       readonly record: SnapshotRecord;
       /** Its latest restore test, or null if it has had none. */
-      readonly proof: ProofRecord | null;
+      readonly proof: RestoreTestRecord | null;
       /**
        * The last revision in its lineage's change log. It is looked up only if another lineage may
        * have taken over from this snapshot, and is absent if no later changes are stored.

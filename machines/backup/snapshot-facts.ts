@@ -1,7 +1,7 @@
 import type { ControlCommand } from '../control-store/control-files.ts';
 import type { MemberId } from '../facts.ts';
 import type { CleanShutdown } from '../shutdown/facts.ts';
-import type { ProofRecord, SnapshotRecord } from './snapshot-record.ts';
+import type { RestoreTestRecord, SnapshotRecord } from './snapshot-record.ts';
 
 /**
  * What is known about the backup store:
@@ -109,14 +109,14 @@ export interface StoredChanges {
 }
 
 /** The lineage's latest restore test: a snapshot was restored into a scratch etcd and compared. */
-export interface SnapshotProof
-  extends Pick<ProofRecord, 'outcome' | 'sentence' | 'provenAt' | 'rtoMs'> {
+export interface SnapshotRestoreTest
+  extends Pick<RestoreTestRecord, 'outcome' | 'sentence' | 'provenAt' | 'rtoMs'> {
   readonly snapshotId: string;
 }
 
 /** The lineage's latest restore test, and its newest snapshot, which is the next to be tested. */
-export interface ProofStatus {
-  readonly latest: SnapshotProof | null;
+export interface RestoreTestStatus {
+  readonly latest: SnapshotRestoreTest | null;
   /** The age of the latest restore test, by this node's wall clock. Null if there was none. */
   readonly ageMs: number | null;
   readonly newestId: string | null;

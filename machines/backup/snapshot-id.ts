@@ -42,12 +42,12 @@ export function ownerOfData(id: string): string | null {
  * Returns `<id>@<revision>`, the name of a snapshot with its change log replayed up to a revision.
  * An e2d without continuous backup finds no snapshot of that name.
  */
-export function nameOfMoment(snapshotId: string, revision: number): string {
+export function restorePointName(snapshotId: string, revision: number): string {
   return `${snapshotId}@${revision}`;
 }
 
 /** Parses `<id>` or `<id>@<revision>`. `revision` is null for a plain snapshot id. */
-export function parseMomentName(name: string) {
+export function parseRestorePointName(name: string) {
   const [, id = name, revision] = /^(.+)@(\d{1,16})$/.exec(name) ?? [];
   return { id, revision: revision === undefined ? null : Number(revision) };
 }

@@ -39,7 +39,7 @@ export function byHistory({ record: a, id }: E2dEntry, { record: b, id: other }:
 }
 
 /** Tells whether no rollback lies between two snapshots, so that their revisions are comparable. */
-export function areOfOneHistory({ record: a }: E2dEntry, { record: b }: E2dEntry): boolean {
+export function areInSameHistory({ record: a }: E2dEntry, { record: b }: E2dEntry): boolean {
   return a.lineage === b.lineage && a.ordinal === b.ordinal;
 }
 

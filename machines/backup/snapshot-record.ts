@@ -74,7 +74,7 @@ interface Content {
 }
 
 /** The result of a restore test, stored as `e2d.proof-<utc>.json` alongside the snapshot. */
-export interface ProofRecord {
+export interface RestoreTestRecord {
   readonly version: 1;
   readonly provenAt: string;
   /** `inconclusive` means that etcd serves the data, but the recorded hash cannot be compared. */

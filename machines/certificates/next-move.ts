@@ -16,7 +16,7 @@ export interface ToReissue {
 }
 
 /** A CA rotation and its current phase. */
-export interface RotationMoment {
+export interface RotationInPhase {
   readonly id: string;
   readonly phase: RotationPhase;
 }
@@ -24,7 +24,7 @@ export interface RotationMoment {
 /** What a member last reported about its progress in a CA rotation. */
 export interface ReportedPart {
   /** The rotation and phase of the report. Null if there is no readable report. */
-  readonly reportedIn: RotationMoment | null;
+  readonly reportedIn: RotationInPhase | null;
   readonly standing: RotationProgress | null;
   /** The member's certificates from the old CA that can be reissued now. */
   readonly reissuable: readonly ToReissue[];
@@ -40,7 +40,7 @@ export type RotationMove =
  * because earlier reports do not count.
  */
 export function reportedStep(
-  { id, phase }: RotationMoment,
+  { id, phase }: RotationInPhase,
   { reportedIn, standing }: Omit<ReportedPart, 'reissuable'>,
 ): RotationStep | 'unheard' {
   const isFresh = reportedIn?.id === id && reportedIn.phase === phase;
@@ -51,7 +51,10 @@ export function reportedStep(
  * Returns the next action for the holder of the new CA's key. A phase ends only when every member
  * has reported that it is done.
  */
-export function nextMove(rotation: RotationMoment, members: readonly ReportedPart[]): RotationMove {
+export function nextMove(
+  rotation: RotationInPhase,
+  members: readonly ReportedPart[],
+): RotationMove {
   const to = phaseAfter(rotation.phase);
   if (to === null) return { kind: 'wait' };
   const isOver = members.every((member) => reportedStep(rotation, member) === 'done');
@@ -65,7 +68,7 @@ export function nextMove(rotation: RotationMoment, members: readonly ReportedPar
  * Tells whether the old CA may be dropped: every member presents certificates from the new CA, so
  * clients can be given new ones too.
  */
-export function oldMayGo(rotation: RotationMoment, members: readonly ReportedPart[]): boolean {
+export function mayDropOldCa(rotation: RotationInPhase, members: readonly ReportedPart[]): boolean {
   const { phase } = rotation;
   return (
     phase !== 'trust-both' &&

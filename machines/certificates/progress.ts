@@ -117,7 +117,7 @@ export function rotationDemand(
 }
 
 /** Tells whether a CA that the cluster has dropped is back in this node's files. */
-export function isBroughtBack(
+export function isDroppedCaBack(
   phase: RotationPhase,
   mine: RotationProgress,
   { hasFinished }: Pick<OwnPart, 'hasFinished'>,
@@ -130,7 +130,7 @@ export function isBroughtBack(
  * finished rotation needs nothing more from it. If that CA returns later, it is taken as
  * deliberate.
  */
-export function isRidOfOther(phase: RotationPhase, mine: RotationProgress): boolean {
+export function hasDroppedOutgoingCa(phase: RotationPhase, mine: RotationProgress): boolean {
   return wanted[phase] !== 'both' && areFilesDone(mine, phase) && areCertificatesDone(mine, phase);
 }
 
@@ -138,7 +138,7 @@ export function isRidOfOther(phase: RotationPhase, mine: RotationProgress): bool
  * Tells whether a node is past the phase in which a rotation can be aborted, as may happen after a
  * restore during the rotation. It cannot get certificates from the old CA back.
  */
-export function isBeyondReturn({ files, certificates }: RotationProgress): boolean {
+export function isPastRotationAbort({ files, certificates }: RotationProgress): boolean {
   return files.includes('new') || certificates.includes('new');
 }
 

@@ -1,10 +1,10 @@
 import type { StoreReading } from '../backup/snapshot-facts.ts';
-import type { RestoreOrder } from '../facts.ts';
+import type { OperatorRestoreRequest } from '../facts.ts';
 import type { SupervisorContext, SupervisorUpdate } from '../node/context.ts';
 import { makeDecision } from '../node/current-decision.ts';
 import { recordBackupStore } from '../node/disks.ts';
 import { acceptRequest } from '../node/restore-request.ts';
-import { refuseOrder } from '../restore-requests/refuse-request.ts';
+import { refuseRestoreRequest } from '../restore-requests/refuse-request.ts';
 
 /**
  * Returns the restore approval that a command in the backup store gives to a cluster that has lost
@@ -15,7 +15,10 @@ import { refuseOrder } from '../restore-requests/refuse-request.ts';
  * snapshot is ignored. Clock skew can then hide a new command too, in which case an operator has to
  * approve the restore on the node.
  */
-function approvalIn(context: SupervisorContext, reading: StoreReading): RestoreOrder | null {
+function approvalIn(
+  context: SupervisorContext,
+  reading: StoreReading,
+): OperatorRestoreRequest | null {
   const { commandsSeen, identity, peers } = context;
   const { commandsFor = identity.lineage, newestTakenAt = 0 } = reading;
   const command = reading.commands?.find(
@@ -31,7 +34,7 @@ function approvalIn(context: SupervisorContext, reading: StoreReading): RestoreO
   const isAtStake = ['S2', 'S29'].includes(makeDecision(now).decision?.rule ?? '');
   if (isAtStake && command.lineage !== lineage) return null;
   const order = { kind: 'approve', snapshotId: command.backup, lineage } as const;
-  return refuseOrder(now, order) === null ? order : null;
+  return refuseRestoreRequest(now, order) === null ? order : null;
 }
 
 /** A command has arrived that names the backup to restore a lost cluster from (S4). */

@@ -2,7 +2,7 @@ import type { Fault } from '../facts.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
 import { isResponsibleNode, isSettled, ownStatus } from '../member/status.ts';
 import { message } from '../messages.ts';
-import { refuseOrder, requestView } from '../restore-requests/refuse-request.ts';
+import { refuseRestoreRequest, requestView } from '../restore-requests/refuse-request.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { ControlReading } from './control-files.ts';
@@ -35,7 +35,7 @@ export function controlHasWork({ control }: ControlContext): boolean {
 /** The command has been deleted from the backup store, and is still valid (S2). */
 export function restoreIsCommanded(context: ControlContext): boolean {
   const step = context.control?.step;
-  return step?.kind === 'restore' && refuseOrder(context, step.order) === null;
+  return step?.kind === 'restore' && refuseRestoreRequest(context, step.order) === null;
 }
 
 export function controlRequest({
@@ -57,7 +57,7 @@ export function recordControlFiles(
     lineage: context.identity.lineage ?? '',
     ancestors: ancestorsOf(context.identity).map(({ lineage }) => lineage),
     version: lowestVersion(context),
-    refuse: (order) => refuseOrder(context, order),
+    refuse: (order) => refuseRestoreRequest(context, order),
   });
   return { control };
 }

@@ -1,4 +1,4 @@
-import type { Fault, RestoreOrder } from '../facts.ts';
+import type { Fault, OperatorRestoreRequest } from '../facts.ts';
 import type {
   AgreedSpec,
   ClusterSpec,
@@ -35,7 +35,7 @@ export type ControlStep =
   | {
       readonly kind: 'restore';
       readonly command: ControlCommand;
-      readonly order: RestoreOrder;
+      readonly order: OperatorRestoreRequest;
     };
 
 /** The next step for the control files, or what blocks them. */
@@ -52,7 +52,7 @@ export interface ControlledCluster {
   /** The version that its members run. Empty while it is unknown. */
   readonly version: string;
   /** Returns why a restore cannot be carried out now, or null if it can. */
-  readonly refuse: (order: RestoreOrder) => string | null;
+  readonly refuse: (order: OperatorRestoreRequest) => string | null;
 }
 
 export const nothingToDo: ControlVerdict = { step: null, problem: null };
@@ -65,7 +65,7 @@ export function judgeControl(reading: ControlReading, cluster: ControlledCluster
   // A cluster that was restored by one of these commands is the one that the files are for.
   const isMeant = agreed === null && files.commands.some(({ backup }) => backup === restoredFrom);
   if (owner !== null && !isMeant && ![cluster.lineage, ...cluster.ancestors].includes(owner)) {
-    return held(othersFiles(owner));
+    return held(foreignControlFilesMessage(owner));
   }
   if (owner !== cluster.lineage) return toDo({ kind: 'claim' });
   if (agreed === null) return toDo({ kind: 'begin', commands: files.commands, restoredFrom });
@@ -90,7 +90,7 @@ function held(problem: string): ControlVerdict {
 }
 
 /** S25: a copy of a cluster has the same backup store, and a request is never meant for both. */
-function othersFiles(owner: string): string {
+function foreignControlFilesMessage(owner: string): string {
   const whose =
     owner === 'unreadable'
       ? 'does not tell for which cluster they are'

@@ -6,16 +6,23 @@ import { servingVoters } from '../membership/signs-of-life.ts';
 import { healthyVoters, votersOf } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { DefragContext, DefragUpdate } from './context.ts';
-import { databaseUse, hasGained, isFragmented, type MemberDatabase } from './defragmentation.ts';
+import {
+  databaseUse,
+  hasReleasedSpace,
+  isFragmented,
+  type MemberDatabase,
+} from './defragmentation.ts';
 import { type DefragmentationOutcome, isTemporary, type SpaceOutcome } from './outcomes.ts';
-import { clientsAreShutOut, writesAreRefused } from './quota.ts';
+import { writesAreBlockedForRestore, writesAreRefused } from './quota.ts';
 
 /**
  * etcd rejects writes for lack of space, and this node is responsible for freeing some. False while
  * a restore blocks writes, because disarming the alarm would allow them again (S2).
  */
 export function spaceIsOursToFree(context: DefragContext): boolean {
-  return writesAreRefused(context) && !clientsAreShutOut(context) && isResponsibleNode(context);
+  return (
+    writesAreRefused(context) && !writesAreBlockedForRestore(context) && isResponsibleNode(context)
+  );
 }
 
 /**
@@ -26,7 +33,7 @@ export function spaceIsOursToFree(context: DefragContext): boolean {
 export function shutOutIsAbandoned(context: DefragContext): boolean {
   const { identity, peers } = context;
   const { lineage, plan } = identity;
-  if (!clientsAreShutOut(context) || !isResponsibleNode(context)) return false;
+  if (!writesAreBlockedForRestore(context) || !isResponsibleNode(context)) return false;
   if (plan !== null && plan.stage !== 'launched') return false;
   return !peers.some((peer) => {
     const isGone = peer.liveness === 'failed' || peer.liveness === 'left';
@@ -161,7 +168,7 @@ const waits = {
 export function defragmentationPauseMs({ defragmentation }: DefragContext): number {
   const { members = [], obstacle } = defragmentation?.outcome ?? {};
   if (obstacle && isTemporary({ members, obstacle })) return waits.defragmentationRetryMs;
-  const hasHelped = obstacle === undefined && members.length > 0 && members.every(hasGained);
+  const hasHelped = obstacle === undefined && members.length > 0 && members.every(hasReleasedSpace);
   const isSkipping = defragmentation?.skipped !== undefined;
   if (isSkipping && (hasHelped || defragmentation.outcome === undefined)) return waits.diskSpaceMs;
   return hasHelped ? waits.defragmentedMs : waits.uselessDefragmentationMs;

@@ -10,7 +10,7 @@ const assumedBytesPerSecond = 40_000_000;
 /** Even a nearly empty database file must be closed, renamed and reopened. */
 const leastStallMs = 500;
 /** A database with less live data than this says nothing about the speed of a large one. */
-const tellingBytes = 50_000_000;
+const minMeasurableBytes = 50_000_000;
 
 /** The size of a member's database on disk, and how much of it is in use. */
 export interface DatabaseUse {
@@ -48,7 +48,7 @@ export interface Defragmented extends MemberDatabase {
  * Tells whether a database should be defragmented automatically. One that grows back within hours
  * needs the space, and would otherwise be defragmented every hour.
  */
-export function isWorthAStall(database: MemberDatabase): boolean {
+export function shouldDefragmentAutomatically(database: MemberDatabase): boolean {
   return isFragmented(database) && database.isRegrowing !== true;
 }
 
@@ -103,15 +103,15 @@ export function expectedStallMs(
 }
 
 /** Returns the speed in bytes per second, or null if the database is too small to measure it. */
-export function measuredPace({
+export function measuredDefragSpeed({
   inUseBytes,
   stallMs,
 }: Pick<Defragmented, 'inUseBytes' | 'stallMs'>): number | null {
-  if (inUseBytes < tellingBytes) return null;
+  if (inUseBytes < minMeasurableBytes) return null;
   return Math.round(inUseBytes / (Math.max(stallMs, 1) / 1_000));
 }
 
 /** Tells whether the defragmentation released at least half of the free space. */
-export function hasGained({ sizeBytes, inUseBytes, laterBytes }: Defragmented): boolean {
+export function hasReleasedSpace({ sizeBytes, inUseBytes, laterBytes }: Defragmented): boolean {
   return laterBytes < (sizeBytes + inUseBytes) / 2;
 }

@@ -1,7 +1,7 @@
 import type { Member, Peer } from '../facts.ts';
 import { checkDiskSpace } from '../preflight/disk-space.ts';
 import { type Finding, warning } from '../preflight/finding.ts';
-import { isBeside, memberName } from '../quorum.ts';
+import { isNodeOfMember, memberName } from '../quorum.ts';
 import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 
@@ -19,7 +19,9 @@ export type NodeDisk = Pick<Peer, 'peerUrl' | 'clientUrl' | 'liveness' | 'diskFr
 /** Returns null if the member's e2d is down, or is too old to report its disk. */
 export function freeBytesOf(member: Member, disks: readonly NodeDisk[]): number | null {
   const isCurrent = ({ liveness }: NodeDisk) => liveness === 'alive' || liveness === 'suspect';
-  return disks.find((disk) => isCurrent(disk) && isBeside(disk, member))?.diskFreeBytes ?? null;
+  return (
+    disks.find((disk) => isCurrent(disk) && isNodeOfMember(disk, member))?.diskFreeBytes ?? null
+  );
 }
 
 /** Rounds down by about 6% at most, so that ordinary writes cause no gossip and no new events. */

@@ -1,7 +1,7 @@
 import type { Fault } from '../facts.ts';
 import type { Refusal } from '../rules.ts';
-import type { RoomReport } from '../status-report.ts';
-import { type Defragmented, hasGained, type MemberDatabase } from './defragmentation.ts';
+import type { QuotaUsageReport } from '../status-report.ts';
+import { type Defragmented, hasReleasedSpace, type MemberDatabase } from './defragmentation.ts';
 
 /** The live data under one key prefix. */
 export interface PrefixUse {
@@ -25,7 +25,7 @@ export type SpaceOutcome =
       /** How many revisions of history remain for watchers. Null if all of them do. */
       readonly keptRevisions: number | null;
       /** The usage of the fullest database afterwards. Absent in event logs of earlier versions. */
-      readonly room?: RoomReport;
+      readonly room?: QuotaUsageReport;
     }
   /** Live data fills the database, and no history is left to compact. */
   | {
@@ -60,5 +60,5 @@ const transientCodes = ['deadline', 'unavailable', 'no-leader', 'not-leader'];
 export function isTemporary({ members, obstacle }: DefragmentationOutcome): boolean {
   if (obstacle?.kind !== 'failed') return obstacle?.kind === 'busy' || obstacle?.kind === 'refused';
   const isTransient = transientCodes.includes(obstacle.fault.code) && !obstacle.wasUnderWay;
-  return isTransient && members.every(hasGained);
+  return isTransient && members.every(hasReleasedSpace);
 }

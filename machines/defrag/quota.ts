@@ -1,6 +1,6 @@
 import type { StateValue } from 'xstate';
 import type { NodeContext } from '../context.ts';
-import type { RoomReport } from '../status-report.ts';
+import type { QuotaUsageReport } from '../status-report.ts';
 
 /**
  * The share of the quota that may be in use after space was freed. Above it, a few large writes
@@ -9,7 +9,7 @@ import type { RoomReport } from '../status-report.ts';
  */
 const comfortableShare = 0.75;
 
-export function isComfortable({ inUseBytes, quotaBytes }: RoomReport): boolean {
+export function isComfortable({ inUseBytes, quotaBytes }: QuotaUsageReport): boolean {
   return inUseBytes <= comfortableShare * quotaBytes;
 }
 
@@ -17,7 +17,7 @@ export function isComfortable({ inUseBytes, quotaBytes }: RoomReport): boolean {
  * Returns the space that the last attempt left if live data takes up most of the quota, or else
  * null.
  */
-export function scarceRoom({ space }: Pick<NodeContext, 'space'>): RoomReport | null {
+export function scarceQuotaSpace({ space }: Pick<NodeContext, 'space'>): QuotaUsageReport | null {
   const left = space?.kind === 'made' ? space.room : undefined;
   return left === undefined || isComfortable(left) ? null : left;
 }
@@ -28,7 +28,7 @@ export function writesAreRefused({ probe }: Pick<NodeContext, 'probe'>): boolean
 }
 
 /** Writes are blocked on all members, so that a restore includes every acknowledged write. */
-export function clientsAreShutOut({ probe }: Pick<NodeContext, 'probe'>): boolean {
+export function writesAreBlockedForRestore({ probe }: Pick<NodeContext, 'probe'>): boolean {
   return probe?.alarms.includes('shut-out') === true;
 }
 

@@ -1,7 +1,7 @@
 import { ownerOfData } from '../backup/snapshot-id.ts';
 import type { KnownVoter, LogReach } from '../disk-facts.ts';
 import type { Member, MemberId, Peer } from '../facts.ts';
-import { isBeside, memberAt } from '../quorum.ts';
+import { isNodeOfMember, memberAt } from '../quorum.ts';
 import type { Answering, LifecycleFacts } from './lifecycle-facts.ts';
 import { isSameMember, type Readable } from './older-copy.ts';
 
@@ -9,10 +9,10 @@ import { isSameMember, type Readable } from './older-copy.ts';
  * How many probes (one per second) a member must miss to count as absent. A shorter time with
  * quorum is ignored elsewhere too: a cluster that was only frozen steps down for its replacement.
  */
-const awayLooks = 10;
+const absentAfterProbes = 10;
 
 /** The result of one probe of this node's running etcd, and of its peers in gossip. */
-export interface ReachLook {
+export interface ReachProbe {
   /** The raft index that our member has applied. */
   readonly index: number;
   /** The voters that are not running, each with the number of consecutive probes it has missed. */
@@ -38,13 +38,13 @@ export function runningAmong(
   mates: readonly Peer[],
 ): readonly string[] {
   const running = voters.filter(
-    (voter) => voter.id === ownId || mates.some((mate) => isMate(mate, voter)),
+    (voter) => voter.id === ownId || mates.some((mate) => isPeerOfVoter(mate, voter)),
   );
   return running.flatMap(({ peerUrls }) => peerUrls);
 }
 
-function isMate(mate: Peer, voter: Member): boolean {
-  return isBeside(mate, voter) || (voter.name !== '' && mate.name === voter.name);
+function isPeerOfVoter(mate: Peer, voter: Member): boolean {
+  return isNodeOfMember(mate, voter) || (voter.name !== '' && mate.name === voter.name);
 }
 
 /**
@@ -52,7 +52,7 @@ function isMate(mate: Peer, voter: Member): boolean {
  * grew. A voter that runs again has caught up and is dropped. A voter that was removed stays
  * listed.
  */
-export function nextLook({ index, voters, running }: Seen, before: ReachLook): ReachLook {
+export function nextReachProbe({ index, voters, running }: Seen, before: ReachProbe): ReachProbe {
   const isAway = ({ peerUrls }: KnownVoter) => !peerUrls.some((url) => running.includes(url));
   const looksBefore = new Map(before.missing.map(({ voter, looks }) => [voter.id, looks]));
   const missing = voters
@@ -61,7 +61,7 @@ export function nextLook({ index, voters, running }: Seen, before: ReachLook): R
   const known = before.without.filter(isAway);
   const hasWritten = before.index > 0 && index > before.index;
   const left = missing
-    .filter(({ looks }) => hasWritten && looks > awayLooks)
+    .filter(({ looks }) => hasWritten && looks > absentAfterProbes)
     .filter(({ voter }) => !known.some(({ id }) => id === voter.id));
   return { index, missing, without: [...known, ...left.map(({ voter }) => voter)] };
 }
@@ -80,7 +80,7 @@ export function withAbsentees(data: Readable, reach: LogReach | null): Readable 
  * operator assumed that our cluster was lost, or they returned late. No operator agreed to discard
  * the writes that they lack.
  */
-export function writtenWithout(
+export function sourcesThatMissedWrites(
   { data, identity }: Pick<LifecycleFacts, 'data' | 'identity'>,
   { members, record }: Pick<Answering, 'members' | 'record'>,
 ): readonly KnownVoter[] {

@@ -1,6 +1,6 @@
 import type { Member } from '../facts.ts';
 import { nodeWithDataOf } from '../membership/signs-of-life.ts';
-import { isSentAway, seatsOf, sizeOfCluster } from '../membership/size.ts';
+import { mustStandByAfterLeaving, seatsOf, sizeOfCluster } from '../membership/size.ts';
 import { isSameAddress, memberAt, memberName, votersOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import { refuseOtherScheme } from '../schemes.ts';
@@ -109,7 +109,7 @@ function isUnstarted(entry: Member, { identity }: LifecycleFacts): boolean {
 
 function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision {
   const { memberId: id } = facts.identity;
-  if (id !== null && isSentAway({ id }, answer.record ?? facts.identity)) {
+  if (id !== null && mustStandByAfterLeaving({ id }, answer.record ?? facts.identity)) {
     return {
       kind: 'wait',
       rule: 'S25',

@@ -32,7 +32,7 @@ export function lineageOfNode({
 }
 
 /** S15: tells whether an operator discarded this lineage in favour of the record's cluster. */
-export function wasGivenUpFor(record: Restored | null, lineage: string | null): boolean {
+export function wasDiscardedFor(record: Restored | null, lineage: string | null): boolean {
   return ancestorsOf(record ?? {}).some((one) => one.lineage === lineage && one.isGivenUp);
 }
 
@@ -40,8 +40,8 @@ export function wasGivenUpFor(record: Restored | null, lineage: string | null): 
  * S15: tells whether two clusters were built to replace the same one, each by an operator who did
  * not know about the other.
  */
-export function areRivalHeirs(a: Restored, b: Restored): boolean {
-  return ancestorsOf(a).some((one) => one.isGivenUp && wasGivenUpFor(b, one.lineage));
+export function areRivalReplacements(a: Restored, b: Restored): boolean {
+  return ancestorsOf(a).some((one) => one.isGivenUp && wasDiscardedFor(b, one.lineage));
 }
 
 /** Returns the lineages before the parent, for the record of a restored lineage. */
@@ -57,13 +57,13 @@ export function ancestorsBefore(
 export interface Descent {
   readonly lineage: string | null;
   readonly parentLineage?: string;
-  /** The `kinMark` of each ancestor before the parent. */
+  /** The `ancestorMark` of each ancestor before the parent. */
   readonly kin?: readonly string[];
   /** An operator discarded one of the ancestors in favour of this lineage. */
   readonly isHeir?: true;
 }
 
-function kinMark(lineage: string): string {
+function ancestorMark(lineage: string): string {
   return digestOf(lineage).slice(-8);
 }
 
@@ -77,14 +77,14 @@ export function descentOf(known: Restored & Pick<Identity, 'lineage' | 'parentLi
     ...(parentLineage ? { parentLineage } : {}),
     ...(earlier.length === 0
       ? {}
-      : { kin: earlier.slice(0, told).map((one) => kinMark(one.lineage)) }),
+      : { kin: earlier.slice(0, told).map((one) => ancestorMark(one.lineage)) }),
     ...(ancestorsOf(known).some((one) => one.isGivenUp) ? { isHeir: true } : {}),
   };
 }
 
 /** Tells whether either lineage descends from the other. */
-export function areKin(a: Descent, b: Descent): boolean {
-  return comesOf(a, b) || comesOf(b, a);
+export function areRelatedLineages(a: Descent, b: Descent): boolean {
+  return descendsFrom(a, b) || descendsFrom(b, a);
 }
 
 /**
@@ -92,31 +92,33 @@ export function areKin(a: Descent, b: Descent): boolean {
  * both were built to replace a third. Manually restored copies do not affect each other.
  */
 export function mayContend(a: Descent, b: Descent): boolean {
-  return areKin(a, b) || (a.isHeir === true && b.isHeir === true && haveOneOrigin(a, b));
+  return (
+    areRelatedLineages(a, b) || (a.isHeir === true && b.isHeir === true && haveCommonOrigin(a, b))
+  );
 }
 
 /**
  * Tells whether two lineages have a common origin: one descends from the other, or both from a
  * third. The same lineage in another cluster does not count, because that is a copied record.
  */
-export function haveOneOrigin(a: Descent, b: Descent): boolean {
+export function haveCommonOrigin(a: Descent, b: Descent): boolean {
   const known = marksOf(b);
   return a.lineage !== b.lineage && marksOf(a).some((mark) => known.includes(mark));
 }
 
 function marksOf({ lineage, parentLineage, kin = [] }: Descent): readonly string[] {
-  const named = [lineage, parentLineage].flatMap((one) => (one ? [kinMark(one)] : []));
+  const named = [lineage, parentLineage].flatMap((one) => (one ? [ancestorMark(one)] : []));
   return [...named, ...kin];
 }
 
 /** Tells whether the first lineage descends from the second. */
-export function comesOf({ parentLineage, kin = [] }: Descent, { lineage }: Descent): boolean {
-  return lineage !== null && (parentLineage === lineage || kin.includes(kinMark(lineage)));
+export function descendsFrom({ parentLineage, kin = [] }: Descent, { lineage }: Descent): boolean {
+  return lineage !== null && (parentLineage === lineage || kin.includes(ancestorMark(lineage)));
 }
 
 /** Tells whether a lineage is one of these, or descends from one. */
-export function comesOfAny(one: Descent, lineages: readonly string[]): boolean {
-  return lineages.some((lineage) => one.lineage === lineage || comesOf(one, { lineage }));
+export function descendsFromAny(one: Descent, lineages: readonly string[]): boolean {
+  return lineages.some((lineage) => one.lineage === lineage || descendsFrom(one, { lineage }));
 }
 
 function merged(all: readonly Ancestor[]): readonly Ancestor[] {

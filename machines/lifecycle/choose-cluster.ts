@@ -2,7 +2,7 @@ import type { ClusterId, ClusterRecord, Identity, Member } from '../facts.ts';
 import { fitsSize } from '../membership/size.ts';
 import { memberAt, runsWithQuorum } from '../quorum.ts';
 import { runCommand, takeAction } from '../remedy.ts';
-import { type Descent, descentOf, haveOneOrigin } from './ancestry.ts';
+import { type Descent, descentOf, haveCommonOrigin } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts, lostMemberOf, namesOf } from './lifecycle-facts.ts';
@@ -40,7 +40,7 @@ export function chooseCluster<Seen extends SeenCluster>(
     // A node that lost its data may join a cluster of the same origin, but never an unrelated one.
     return firstOf(
       chosen,
-      seen.filter(({ record }) => record !== null && haveOneOrigin(seeker, descentOf(record))),
+      seen.filter(({ record }) => record !== null && haveCommonOrigin(seeker, descentOf(record))),
     );
   }
   const listing = seen.filter(({ members }) => memberAt(members, seeker.peerUrl) !== undefined);
@@ -55,7 +55,7 @@ export function chooseCluster<Seen extends SeenCluster>(
  * `silent` lists the clusters that serve according to gossip but have not answered. One slow answer
  * must not decide which cluster the node joins.
  */
-export function mayBeOfAnother(
+export function mayBelongToOtherCluster(
   { members }: SeenCluster,
   { clusterId, peerUrl }: Seeker,
   silent: readonly ClusterId[],

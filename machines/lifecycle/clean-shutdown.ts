@@ -1,5 +1,5 @@
 import type { PlannedMember } from '../facts.ts';
-import { isEverybodys, quorumOf } from '../quorum.ts';
+import { isLoopbackPeerUrl, quorumOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { CleanShutdown, ShutdownRecord, StopReport, Takeover } from '../shutdown/facts.ts';
 import type { CitedFacts, Decision } from './decision.ts';
@@ -37,7 +37,7 @@ export function isClaimOf(
 ): boolean {
   const present = claimants.filter(({ nodeId, peerUrl }) =>
     nodes.some(
-      (one) => one.nodeId === nodeId || (one.peerUrl === peerUrl && !isEverybodys(peerUrl)),
+      (one) => one.nodeId === nodeId || (one.peerUrl === peerUrl && !isLoopbackPeerUrl(peerUrl)),
     ),
   );
   return present.length >= quorumOf(claimants.length);

@@ -1,4 +1,4 @@
-import { ordersIn } from '../cluster-orders.ts';
+import { desiredStateIn } from '../cluster-orders.ts';
 import type { ClusterRecord, Identity, Peer } from '../facts.ts';
 import type { Belonging } from './strangers.ts';
 
@@ -34,12 +34,12 @@ export function isOutdated(
  * Returns the identity with the desired state from a newer record of its own cluster. A member
  * whose etcd is not running can learn of changes only from the other members.
  */
-export function withLaterOrders(identity: Identity, record: ClusterRecord | null): Identity {
+export function withNewerDesiredState(identity: Identity, record: ClusterRecord | null): Identity {
   if (record === null || record.lineage !== identity.lineage) return identity;
   if ((record.edition ?? 0) <= (identity.edition ?? 0)) return identity;
   const { wantedSize, formerSizes, leaving, edition, settings, wantedSettings, ...known } =
     identity;
-  return { ...known, ...ordersIn(record) };
+  return { ...known, ...desiredStateIn(record) };
 }
 
 /**

@@ -2,19 +2,19 @@ import type { SnapshotOrigin } from '../backup/snapshot-facts.ts';
 import { isOwnData } from '../backup/snapshot-id.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer } from '../facts.ts';
-import { isEverybodys } from '../quorum.ts';
+import { isLoopbackPeerUrl } from '../quorum.ts';
 import { abandonBackup, advise, runCommand, takeAction } from '../remedy.ts';
 import {
   ancestorsOf,
-  areRivalHeirs,
-  comesOfAny,
+  areRivalReplacements,
+  descendsFromAny,
   descentOf,
   lineageOfNode,
-  wasGivenUpFor,
+  wasDiscardedFor,
 } from './ancestry.ts';
 import { restoreAfterShutdown, waitForMissing } from './clean-shutdown.ts';
 import type { CitedFacts, Decision } from './decision.ts';
-import { isBoundToGoBack, isCalledBack } from './going-back.ts';
+import { isBoundByRollback, isCalledBack } from './going-back.ts';
 import {
   type Answering,
   cite,
@@ -36,7 +36,7 @@ export function resumeRestore(facts: LifecycleFacts): Decision | null {
   const { plan } = facts.identity;
   if (plan === null || plan.stage === 'launched' || plan.plan.snapshot === undefined) return null;
   const hasData = facts.data.kind === 'readable';
-  if (hasData && isBoundToGoBack(facts.identity) && !isCalledBack(facts)) return null;
+  if (hasData && isBoundByRollback(facts.identity) && !isCalledBack(facts)) return null;
   const { id } = plan.plan.snapshot;
   const work = isOwnData(id) ? 'recover from its own data' : `restore snapshot ${id}`;
   return {
@@ -52,21 +52,21 @@ export function resumeRestore(facts: LifecycleFacts): Decision | null {
  * Follows an operator's request to discard a named lineage. The request was made on this node, or
  * on the node that proposes the restore. The latter counts only once the cluster has confirmed it.
  */
-export function obeyOrder(facts: LifecycleFacts): Decision | null {
+export function followRestoreRequest(facts: LifecycleFacts): Decision | null {
   const { order, identity, peers, vouchedPlan } = facts;
   if (identity.plan !== null) return null;
   if (order === null || order.kind === 'approve' || order.kind === 'callOff') {
     if (!isCalledBack(facts)) return null;
     const orderer = peers.find(({ plan }) => plan?.id === vouchedPlan && plan?.proposal);
-    return restoreOnOrder(facts, 'S2', `${orderer?.name} was told to have the cluster go back`);
+    return restoreOnRequest(facts, 'S2', `${orderer?.name} was told to have the cluster go back`);
   }
   if (order.kind === 'rebuild' && rebuiltElsewhere(facts) !== undefined) return null;
   return order.kind === 'goBack'
-    ? restoreOnOrder(facts, 'S2', 'an operator has the cluster go back')
-    : restoreOnOrder(facts, 'S15', 'an operator has the cluster built anew from this node');
+    ? restoreOnRequest(facts, 'S2', 'an operator has the cluster go back')
+    : restoreOnRequest(facts, 'S15', 'an operator has the cluster built anew from this node');
 }
 
-function restoreOnOrder(facts: LifecycleFacts, rule: 'S2' | 'S15', told: string): Decision {
+function restoreOnRequest(facts: LifecycleFacts, rule: 'S2' | 'S15', told: string): Decision {
   const isOwn = facts.order?.kind === 'rebuild' && facts.order.snapshotId === null;
   const lost = isOwn ? 'beyond the data of this node' : 'after the snapshot';
   return {
@@ -89,11 +89,11 @@ type Heard = Pick<Answering, 'clusterId' | 'record'>;
  */
 export function isRebuiltFrom(own: Remembered, { clusterId, record }: Heard): boolean {
   if (record === null || clusterId === own.clusterId) return false;
-  if (comesOfAny(descentOf(record), own.withstood ?? [])) return false;
+  if (descendsFromAny(descentOf(record), own.withstood ?? [])) return false;
   if (ancestorsOf(record).some(({ lineage }) => lineage === lineageOfNode(own))) return true;
   // A freshly restored node has no cluster yet, so the cluster that answers may be its own.
-  const isSettled = own.lineage !== null && !wasGivenUpFor(own, record.lineage);
-  return isSettled && areRivalHeirs(own, record);
+  const isSettled = own.lineage !== null && !wasDiscardedFor(own, record.lineage);
+  return isSettled && areRivalReplacements(own, record);
 }
 
 /** Decides what to do when all disks are lost and the backup store holds a snapshot (S4). */
@@ -110,7 +110,7 @@ export function decideRestore(facts: LifecycleFacts, everyone: string): Decision
 /** S4: one of the backup stores may be an old location, while another has the newest snapshot. */
 function askAboutStores(facts: LifecycleFacts, everyone: string): Decision | null {
   const others = peersWithOtherStore(facts);
-  if (isOrderedToRestore(facts) || others.length === 0) return null;
+  if (isRestoreRequested(facts) || others.length === 0) return null;
   return {
     kind: 'ask',
     rule: 'S4',
@@ -128,7 +128,7 @@ function askAboutStores(facts: LifecycleFacts, everyone: string): Decision | nul
 /** S4: a local directory with the same path on each machine is not a shared backup store. */
 function askAboutSharing(facts: LifecycleFacts, everyone: string): Decision | null {
   const others = foundingPeers(facts).filter(({ storeIsEmpty }) => storeIsEmpty);
-  if (isOrderedToRestore(facts) || others.length === 0) return null;
+  if (isRestoreRequested(facts) || others.length === 0) return null;
   const names = namesOf(others);
   return {
     kind: 'ask',
@@ -150,7 +150,7 @@ function askAboutSharing(facts: LifecycleFacts, everyone: string): Decision | nu
  */
 function askAboutContents(facts: LifecycleFacts, everyone: string): Decision | null {
   const { storeContent, storeUrl } = facts;
-  if (isOrderedToRestore(facts) || storeContent === null) return null;
+  if (isRestoreRequested(facts) || storeContent === null) return null;
   const others = foundingPeers(facts).filter((peer) => peer.storeUrl === storeUrl);
   const cited = cite(facts, { present: presentNodes(facts) });
   const unread = others.filter((peer) => peer.storeContent === undefined);
@@ -189,7 +189,7 @@ function askAboutContents(facts: LifecycleFacts, everyone: string): Decision | n
  * newer snapshots in it. Therefore any node can block the restore.
  */
 function askAboutNewest(facts: LifecycleFacts, everyone: string): Decision | null {
-  if (isOrderedToRestore(facts)) return null;
+  if (isRestoreRequested(facts)) return null;
   const doubters = foundingPeers(facts).filter(({ storeIsInDoubt }) => storeIsInDoubt);
   if (facts.store !== 'inDoubt' && doubters.length === 0) return null;
   const doubt =
@@ -224,7 +224,7 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
   // The node that proposes a restore has checked the snapshot's voters, but may not know of others.
   const named = (facts.origin?.voters ?? []).map(({ id }) => id);
   const isInQuestion = ({ id }: Voter) => !isTold || !named.includes(id);
-  const elsewhere = isOrderedToRestore(facts) ? [] : votersElsewhere(facts).filter(isInQuestion);
+  const elsewhere = isRestoreRequested(facts) ? [] : votersElsewhere(facts).filter(isInQuestion);
   // The address and machine are included because another node may have the name by now.
   const missing = elsewhere
     .map(({ name, peerUrls, machine }) =>
@@ -306,7 +306,7 @@ function votersElsewhere(facts: LifecycleFacts): SnapshotOrigin['voters'] {
   const inPlaceOf = ({ id = '', name, peerUrls }: Voter) =>
     founders.filter((node) => {
       if (node === own && id === lostMember) return true;
-      const isAtHome = peerUrls.includes(node.peerUrl) && !isEverybodys(node.peerUrl);
+      const isAtHome = peerUrls.includes(node.peerUrl) && !isLoopbackPeerUrl(node.peerUrl);
       // A new machine may have the address of one that is only switched off. A member that never
       // served has no name, so only its address identifies it. An unnamed node lost its generated
       // name with its disk, but its machine remembers which member it was.
@@ -362,7 +362,7 @@ function machinesOf(voters: SnapshotOrigin['voters']): CitedFacts {
  * Tells whether an operator requested the restore, which overrides doubts about the backup store. A
  * request to one node counts for all nodes (S1).
  */
-export function isOrderedToRestore(facts: LifecycleFacts): boolean {
+export function isRestoreRequested(facts: LifecycleFacts): boolean {
   const hosts = facts.peers.filter((peer) => invites(peer, facts));
   const isInvited = hosts.some(({ plan }) => plan?.proposal?.snapshot?.isOrdered === true);
   return facts.order?.kind === 'approve' || isInvited;

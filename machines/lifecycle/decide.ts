@@ -1,21 +1,21 @@
-import type { ClusterSketch, Peer } from '../facts.ts';
+import type { ClusterSummary, Peer } from '../facts.ts';
 import { isToLeave, leftByOrder } from '../membership/size.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
 import { abandonBackup, advise, resetNodes, runCommand, takeAction } from '../remedy.ts';
-import { hazardBeside, misfitOnData } from '../versions/fit.ts';
+import { hazardWithMembers, versionConflictWithData } from '../versions/fit.ts';
 import { decideAdmission } from './admission.ts';
 import { waitForAllClusters, waitForOwnCluster } from './choose-cluster.ts';
 import { waitForShutdownClaim } from './clean-shutdown.ts';
 import { decideBrokenData, decideOnDamage } from './damaged-data.ts';
 import {
   decideRestore,
-  isOrderedToRestore,
+  followRestoreRequest,
   isRebuiltFrom,
-  obeyOrder,
+  isRestoreRequested,
   resumeRestore,
 } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
-import { wentBackInVain } from './going-back.ts';
+import { rollbackLacksQuorum } from './going-back.ts';
 import {
   type Answering,
   cite,
@@ -27,7 +27,7 @@ import {
   presentNodes,
 } from './lifecycle-facts.ts';
 import { decideNewAddress } from './new-address.ts';
-import { decideWithFormerData, decideWithOlderData, lackingIn } from './older-copy.ts';
+import { decideWithFormerData, decideWithOlderData, describeOlderCopy } from './older-copy.ts';
 import { askForOtherSize } from './other-size.ts';
 import { askForOneScheme, askForTrust, askForUser, certificateRemedy } from './other-tls.ts';
 import {
@@ -37,30 +37,35 @@ import {
   waitForAddress,
   waitForOwnData,
 } from './own-disk.ts';
-import { rejoinAfterAll, rejoinRebuilt, waitForMates, waitForSuccessor } from './rejoin-rebuilt.ts';
 import {
+  rejoinAfterFailedRollback,
+  rejoinRebuilt,
+  waitForOwnPeers,
+  waitForSuccessor,
+} from './rejoin-rebuilt.ts';
+import {
+  askAboutEtcdWithoutGossip,
   askAboutKnownCluster,
-  askAboutUnheard,
   askForForgottenSize,
   askForForgottenStore,
   askForOtherMembers,
   askForReachedSize,
   waitForDiscovery,
 } from './remembered-cluster.ts';
-import { decideBesideSecondDisk } from './second-disk.ts';
-import { heardAnswer } from './strangers.ts';
+import { decideWithSecondDisk } from './second-disk.ts';
+import { applicableAnswer } from './strangers.ts';
 
 /** The lifecycle decision table. The first matching row wins. It is pure and always decides. */
 export function decide(given: LifecycleFacts): Decision {
-  const facts = { ...given, answer: heardAnswer(given) };
+  const facts = { ...given, answer: applicableAnswer(given) };
   return (
     waitForOwnData(facts) ??
     refuseLostAddress(facts) ??
     waitForAddress(facts) ??
     resumeRestore(facts) ??
-    obeyOrder(facts) ??
+    followRestoreRequest(facts) ??
     (facts.data.kind === 'readable' ? decideWithData(facts) : null) ??
-    (facts.answer.kind === 'answers' ? decideBesideCluster(facts, facts.answer) : null) ??
+    (facts.answer.kind === 'answers' ? decideWithReachableCluster(facts, facts.answer) : null) ??
     (facts.answer.kind === 'several' ? askWhichCluster(facts, facts.answer.clusters) : null) ??
     waitForAllClusters(facts) ??
     decideAlone(facts)
@@ -72,8 +77,8 @@ function decideWithData(facts: LifecycleFacts): Decision {
   if (answer.kind === 'answers' && isRebuiltFrom(identity, answer)) {
     return rejoinRebuilt(facts, answer);
   }
-  if (answer.kind === 'answers' && wentBackInVain(facts, answer)) {
-    return rejoinAfterAll(facts, answer);
+  if (answer.kind === 'answers' && rollbackLacksQuorum(facts, answer)) {
+    return rejoinAfterFailedRollback(facts, answer);
   }
   if (adoptedPid !== null) {
     return {
@@ -108,7 +113,7 @@ function decideWithData(facts: LifecycleFacts): Decision {
   return (
     decideWithFormerData(facts) ??
     decideWithOlderData(facts) ??
-    decideBesideSecondDisk(facts) ??
+    decideWithSecondDisk(facts) ??
     decideNewAddress(facts) ??
     askForOtherEtcd(facts) ?? {
       kind: 'act',
@@ -121,7 +126,7 @@ function decideWithData(facts: LifecycleFacts): Decision {
 }
 
 function restartReason({ data }: LifecycleFacts): string {
-  const lacking = lackingIn(data);
+  const lacking = describeOlderCopy(data);
   return lacking === null
     ? 'this node has its data, so it restarts from it'
     : `${lacking}, and no node has more: it restarts from that; only snapshots may hold the rest`;
@@ -134,8 +139,8 @@ function askForOtherEtcd(facts: LifecycleFacts): Decision | null {
     .filter(runsWithQuorum)
     .filter(({ clusterId }) => clusterId !== null && clusterId === identity.clusterId);
   const misfit =
-    (lastEtcdVersion === null ? null : misfitOnData(etcdVersion, lastEtcdVersion)) ??
-    hazardBeside(
+    (lastEtcdVersion === null ? null : versionConflictWithData(etcdVersion, lastEtcdVersion)) ??
+    hazardWithMembers(
       etcdVersion,
       beside.map((peer) => peer.etcdVersion),
     );
@@ -169,9 +174,9 @@ function rejoinAfterRemoval(facts: LifecycleFacts, answer: Answering): Decision 
   };
 }
 
-function decideBesideCluster(facts: LifecycleFacts, answer: Answering): Decision {
+function decideWithReachableCluster(facts: LifecycleFacts, answer: Answering): Decision {
   const { identity } = facts;
-  const held = waitForMates(facts, answer) ?? waitForOwnCluster(facts, answer);
+  const held = waitForOwnPeers(facts, answer) ?? waitForOwnCluster(facts, answer);
   if (held !== null) return held;
   if (isRebuiltFrom(identity, answer)) return rejoinRebuilt(facts, answer);
   const decision = askForOtherSize(facts, answer) ?? decideAdmission(facts, answer);
@@ -186,7 +191,7 @@ function decideBesideCluster(facts: LifecycleFacts, answer: Answering): Decision
 }
 
 /** S22: a node never guesses which cluster to join. */
-function askWhichCluster(facts: LifecycleFacts, clusters: readonly ClusterSketch[]): Decision {
+function askWhichCluster(facts: LifecycleFacts, clusters: readonly ClusterSummary[]): Decision {
   const told = clusters.map(({ clusterId, requiredSize, names }) => {
     const size = requiredSize === null ? '' : `of ${requiredSize} `;
     return `cluster ${clusterId} ${size}(${names.join(', ')})`;
@@ -213,7 +218,7 @@ function decideAlone(facts: LifecycleFacts): Decision {
     askForUser(facts) ??
     waitForOthersData(facts) ??
     askForOneScheme(facts) ??
-    (isOrderedToRestore(facts) ? null : askForReachedSize(facts)) ??
+    (isRestoreRequested(facts) ? null : askForReachedSize(facts)) ??
     decideLostDisk(facts) ??
     waitForNodes(facts) ??
     decideNewCluster(facts)
@@ -351,9 +356,9 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
   const cited = cite(facts, { present: presentNodes(facts) });
   const everyone =
     requiredSize === 1 ? 'this node is alone by design' : `all ${requiredSize} nodes are here`;
-  const unfound = isOrderedToRestore(facts) ? null : waitForDiscovery(facts, everyone);
+  const unfound = isRestoreRequested(facts) ? null : waitForDiscovery(facts, everyone);
   if (unfound !== null) return unfound;
-  const unheard = isOrderedToRestore(facts) ? null : askAboutUnheard(facts, everyone);
+  const unheard = isRestoreRequested(facts) ? null : askAboutEtcdWithoutGossip(facts, everyone);
   if (unheard !== null) return unheard;
   switch (facts.store) {
     case 'none':
@@ -384,7 +389,7 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
         facts: cited,
       };
     case 'unreadable':
-      if (isOrderedToRestore(facts)) return decideRestore(facts, everyone);
+      if (isRestoreRequested(facts)) return decideRestore(facts, everyone);
       return {
         kind: 'wait',
         rule: 'S1',

@@ -37,7 +37,7 @@ function isCalledOff(
 }
 
 /** Tells whether this node has acknowledged a rollback that another node coordinates. */
-export function isBoundToGoBack({ plan, nodeId, lineage }: Identity): boolean {
+export function isBoundByRollback({ plan, nodeId, lineage }: Identity): boolean {
   return (
     plan?.stage === 'acknowledged' &&
     plan.plan.coordinator !== nodeId &&
@@ -51,7 +51,7 @@ export function isBoundToGoBack({ plan, nodeId, lineage }: Identity): boolean {
  * coordinator. The coordinator is gone, or has carried out the plan without this node.
  */
 export function isForsaken({ identity, peers }: Pick<Known, 'identity' | 'peers'>): boolean {
-  if (!isBoundToGoBack(identity)) return false;
+  if (!isBoundByRollback(identity)) return false;
   const coordinator = peers.find(({ nodeId }) => nodeId === identity.plan?.plan.coordinator);
   return coordinator?.liveness !== 'alive' || coordinator.plan?.stage !== 'acknowledged';
 }
@@ -70,9 +70,9 @@ function leftByOrder({ snapshot }: BootstrapPlan): string | undefined {
  * meant to hold its last writes lacks those. If other nodes did carry out the request, this node
  * joins their new cluster. If the request still stands, it is acknowledged again.
  */
-export function withoutOldOrder(identity: Identity, data: OwnData): Identity {
+export function withoutStaleRollback(identity: Identity, data: OwnData): Identity {
   const { plan } = identity;
-  if (isBoundToGoBack(identity)) return { ...identity, plan: null };
+  if (isBoundByRollback(identity)) return { ...identity, plan: null };
   const replaces = plan && leftByOrder(plan.plan);
   if (plan?.stage !== 'committed' || !replaces || data.kind !== 'readable') return identity;
   return { ...withoutVersion(identity), ...data.member, lineage: replaces, plan: null };
@@ -122,7 +122,7 @@ function isFollowedBy({ plan }: Departure, peer: Peer): boolean {
  * S2: tells whether too few nodes carried out a rollback, because the others lost power before
  * their data moved. The old cluster, or its replacement, keeps serving. The new one never will.
  */
-export function wentBackInVain(
+export function rollbackLacksQuorum(
   { identity, peers }: Pick<Known, 'identity' | 'peers'>,
   answer: ClusterAnswer,
 ): boolean {
@@ -140,7 +140,10 @@ export function wentBackInVain(
  * S18: tells whether this node left its lineage on a request that others dropped, and is needed
  * there. Neither cluster has quorum without it, and with its old data the old cluster does.
  */
-export function isNeededBack({ identity, peers }: Pick<Known, 'identity' | 'peers'>): boolean {
+export function isNeededByOldCluster({
+  identity,
+  peers,
+}: Pick<Known, 'identity' | 'peers'>): boolean {
   const departure = departureOf(identity);
   if (departure === null) return false;
   const { plan, left } = departure;
@@ -206,7 +209,7 @@ export function believed({ identity, peers, vouchedPlan }: Omit<Known, 'order'>)
 }
 
 /** Returns the next step of a rollback plan, given what this node knows about its peers. */
-export function stepBack(known: Known): PlanStep {
+export function rollbackPlanStep(known: Known): PlanStep {
   const restore = { choice: null, hasFetched: true, order: known.order };
   const isCalledOff = known.order?.kind === 'callOff';
   const { identity } = known;
@@ -220,8 +223,8 @@ export function stepBack(known: Known): PlanStep {
  */
 export function isCalledBack(known: Known): boolean {
   const { identity, vouchedPlan } = known;
-  const step = stepBack(known);
-  if (isBoundToGoBack(identity)) return step.kind !== 'wait';
+  const step = rollbackPlanStep(known);
+  if (isBoundByRollback(identity)) return step.kind !== 'wait';
   return (
     identity.plan === null &&
     identity.lineage !== null &&

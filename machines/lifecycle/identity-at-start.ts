@@ -1,6 +1,6 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity } from '../facts.ts';
-import { isEverybodys, isSameAddress } from '../quorum.ts';
+import { isLoopbackPeerUrl, isSameAddress } from '../quorum.ts';
 import { nameOfUnnamed } from './admission.ts';
 import { withTlsAfterRestore } from './restored-alone.ts';
 
@@ -107,13 +107,13 @@ function refuseStart(
   const mayMove =
     memberId !== null || data.kind === 'none' || isSameAddress(peerUrl, wanted.peerUrl);
   const isPinned = plan !== null || !mayMove;
-  const refuseOther = (flag: string, known: string, given: string) =>
+  const assertMigratable = (flag: string, known: string, given: string) =>
     refuseChange({ flag, known, given, dataDir });
   return (
     refuseOtherRestore(remembered, wanted) ??
-    refuseOther('--name', remembered.name, wanted.name) ??
+    assertMigratable('--name', remembered.name, wanted.name) ??
     (plan === null ? null : refuseSchemeTooEarly(peerUrl, wanted.peerUrl)) ??
-    (isPinned ? refuseOther('--peer-addr', peerUrl, wanted.peerUrl) : null) ??
+    (isPinned ? assertMigratable('--peer-addr', peerUrl, wanted.peerUrl) : null) ??
     refuseOtherSize(remembered.requiredSize, wanted.requiredSize)
   );
 }
@@ -128,7 +128,7 @@ function movedWithoutIdentity(data: OwnData, peerUrl: string): Partial<Identity>
   const { member, listedAt: movedFrom, members = [] } = data;
   // A sole member has no one to ask. Its address is updated once it serves.
   const isAlone = members.length === 1;
-  const isHere = isAlone || isSameAddress(movedFrom, peerUrl) || isEverybodys(movedFrom);
+  const isHere = isAlone || isSameAddress(movedFrom, peerUrl) || isLoopbackPeerUrl(movedFrom);
   return isHere ? {} : { ...member, movedFrom };
 }
 

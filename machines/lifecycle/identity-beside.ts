@@ -13,7 +13,7 @@ export interface SeenMember {
  * Returns the identity of a shadow (`--observe`): the member that another manager runs on this
  * machine now, or else the last one. Anything remembered about a different cluster is dropped.
  */
-export function identityBeside(
+export function shadowIdentity(
   started: StartedAs,
   { remembered, seen }: { readonly remembered: Identity | null; readonly seen: SeenMember | null },
   newNodeId: () => string,

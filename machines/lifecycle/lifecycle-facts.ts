@@ -6,8 +6,8 @@ import type {
   ClusterId,
   DataClaim,
   Identity,
+  OperatorRestoreRequest,
   Peer,
-  RestoreOrder,
   Unheard,
 } from '../facts.ts';
 import { mayBeMember } from '../member-marks.ts';
@@ -55,7 +55,7 @@ export interface LifecycleFacts {
   /** The missing members for which the configured wait has expired (S2), or null. */
   readonly membersPresumedLost: string | null;
   /** The operator's request to this node, or null. */
-  readonly order: RestoreOrder | null;
+  readonly order: OperatorRestoreRequest | null;
   /** The id of the rollback plan that the running cluster has confirmed (S2). */
   readonly vouchedPlan: string | null;
   /** The cluster that was found to have replaced this node's cluster (S15). */
@@ -122,7 +122,7 @@ export function peersWithOtherStore({
  * does a peer that has not followed the restore yet and lists other snapshots than the coordinator
  * did. The coordinator is bound by its plan, and does not list again until it releases the plan.
  */
-export function doubtsChoice(
+export function doubtsChosenSnapshot(
   { nodeId, liveness, plan, ...seen }: Peer,
   { id, members, snapshot }: BootstrapPlan,
   { storeContent = null }: Partial<Pick<LifecycleFacts, 'storeContent'>>,

@@ -164,7 +164,7 @@ function membersOf({ data, identity }: LifecycleFacts): number {
 }
 
 /** Describes the older copy that a node continues from. Returns null if no entries are missing. */
-export function lackingIn(data: OwnData): string | null {
+export function describeOlderCopy(data: OwnData): string | null {
   if (data.kind !== 'readable' || data.reached === undefined) return null;
   return `its data is an older copy, whose log ended at entry ${data.logEnd?.index ?? 'unknown'} of ${data.reached}`;
 }
@@ -182,7 +182,7 @@ function knownLogs({ data, identity, peers }: LifecycleFacts) {
   const logs = [
     ...(own === undefined ? [] : [{ nodeId: identity.nodeId, ...own }]),
     ...mates.flatMap(({ nodeId, log }) => (log === undefined ? [] : [{ nodeId, ...log }])),
-  ].sort((a, b) => moreFirst(a, b) || (a.nodeId < b.nodeId ? -1 : 1));
+  ].sort((a, b) => byMostCompleteLog(a, b) || (a.nodeId < b.nodeId ? -1 : 1));
   const isOurs = ({ lostMember }: Peer) =>
     data.kind === 'readable' && data.members?.some(({ id }) => id === lostMember) === true;
   const empty = peers.filter(({ liveness, data }) => liveness === 'alive' && data === 'none');
@@ -192,6 +192,6 @@ function knownLogs({ data, identity, peers }: LifecycleFacts) {
 }
 
 /** Sorts the most complete log first, using raft's comparison. */
-export function moreFirst(a: LogEnd, b: LogEnd): number {
+export function byMostCompleteLog(a: LogEnd, b: LogEnd): number {
   return b.term - a.term || b.index - a.index;
 }

@@ -8,7 +8,10 @@ import { runsWithQuorum } from '../quorum.ts';
  * Its writes since then are in no snapshot. It is also possible that the coordinator has seen its
  * acknowledgement and this node has not yet.
  */
-export function hasLetGo(peer: Peer, { coordinator, members, snapshot }: BootstrapPlan): boolean {
+export function hasReleasedPlan(
+  peer: Peer,
+  { coordinator, members, snapshot }: BootstrapPlan,
+): boolean {
   const isParticipant =
     peer.nodeId !== coordinator && members.some(({ nodeId }) => nodeId === peer.nodeId);
   const isOfOld = snapshot?.replaces !== undefined && peer.lineage === snapshot.replaces;
@@ -27,7 +30,7 @@ export function isOtherCluster(peer: Peer, { id, snapshot }: BootstrapPlan): boo
  * carry out the plan. A node that did carry it out announces that, or the next plan will find it
  * missing.
  */
-export function beganAnew(peers: readonly Peer[], plan: BootstrapPlan): boolean {
+export function coordinatorHasNewIdentity(peers: readonly Peer[], plan: BootstrapPlan): boolean {
   const { id, coordinator, members, snapshot } = plan;
   const { peerUrl } = members.find(({ nodeId }) => nodeId === coordinator) ?? {};
   return peers.some(

@@ -2,14 +2,24 @@ import { digestOf } from '../digest.ts';
 import type {
   BootstrapPlan,
   Identity,
+  OperatorRestoreRequest,
   Peer,
   PinnedSnapshot,
   PlannedMember,
   PlanProposal,
-  RestoreOrder,
 } from '../facts.ts';
-import { doubtsChoice, foundingPeers, hadLeft, type LifecycleFacts } from './lifecycle-facts.ts';
-import { beganAnew, hasLetGo, isOtherCluster, maySayCommitted } from './plan-witnesses.ts';
+import {
+  doubtsChosenSnapshot,
+  foundingPeers,
+  hadLeft,
+  type LifecycleFacts,
+} from './lifecycle-facts.ts';
+import {
+  coordinatorHasNewIdentity,
+  hasReleasedPlan,
+  isOtherCluster,
+  maySayCommitted,
+} from './plan-witnesses.ts';
 import { rebuiltElsewhere } from './succession.ts';
 
 /**
@@ -54,12 +64,12 @@ export interface RestoreProgress {
   readonly choice: PinnedSnapshot | null;
   /** True once this node has tried to fetch the snapshot that another one is about to choose. */
   readonly hasFetched: boolean;
-  readonly order: RestoreOrder | null;
+  readonly order: OperatorRestoreRequest | null;
 }
 
 export function planStep(facts: PlanFacts): PlanStep {
   const step = nextStep(facts);
-  const flaw = 'plan' in step ? flawOf(step.plan, facts.identity) : null;
+  const flaw = 'plan' in step ? planProblem(step.plan, facts.identity) : null;
   if (flaw === null) return step;
   const reason = `plan ${'plan' in step ? step.plan.id : ''} is of no use: ${flaw}`;
   return step.kind === 'commit' ? { kind: 'release', reason } : { kind: 'wait', reason };
@@ -70,7 +80,10 @@ export function planStep(facts: PlanFacts): PlanStep {
  * must have exactly the required number of distinct members. Only a rebuilt or manually restored
  * cluster may start with a single member.
  */
-function flawOf({ members, snapshot }: BootstrapPlan, { requiredSize }: Identity): string | null {
+function planProblem(
+  { members, snapshot }: BootstrapPlan,
+  { requiredSize }: Identity,
+): string | null {
   const mayBeginAlone = snapshot?.replaces !== undefined || snapshot?.isByHand === true;
   if (members.length !== requiredSize && !(mayBeginAlone && members.length === 1)) {
     return `it has ${members.length} members, and ${requiredSize} are required`;
@@ -224,7 +237,7 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
   if (holder) {
     return { kind: 'release', reason: `${holder.name} says that its data is ${holder.data}` };
   }
-  const doubter = facts.peers.find((peer) => doubtsChoice(peer, plan, facts));
+  const doubter = facts.peers.find((peer) => doubtsChosenSnapshot(peer, plan, facts));
   if (doubter) {
     return { kind: 'release', reason: `${doubter.name} knows of other snapshots` };
   }
@@ -298,7 +311,7 @@ function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
       (peer.lineage === plan.id ||
         (peer.plan?.id === plan.id && peer.plan.stage !== 'acknowledged')),
   );
-  const serving = facts.peers.find((peer) => hasLetGo(peer, plan));
+  const serving = facts.peers.find((peer) => hasReleasedPlan(peer, plan));
   if (committed && serving !== undefined) {
     return { kind: 'wait', reason: `${serving.name} has let go of plan ${plan.id}, and serves on` };
   }
@@ -307,7 +320,7 @@ function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
   const coordinator = facts.peers.find(
     ({ nodeId, liveness }) => nodeId === plan.coordinator && liveness === 'alive',
   );
-  if (coordinator === undefined && beganAnew(facts.peers, plan)) {
+  if (coordinator === undefined && coordinatorHasNewIdentity(facts.peers, plan)) {
     return { kind: 'release', reason: `the coordinator of plan ${plan.id} has begun anew` };
   }
   const witnesses = coordinator === undefined ? facts.peers : [coordinator];

@@ -1,10 +1,10 @@
 import type { OwnData } from '../disk-facts.ts';
-import type { ClusterAnswer, Heir, Member, Successor } from '../facts.ts';
-import { isEverybodys, memberAt, memberName, quorumOf } from '../quorum.ts';
+import type { ClusterAnswer, Member, ReplacementCluster, Successor } from '../facts.ts';
+import { isLoopbackPeerUrl, memberAt, memberName, quorumOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
-import { writtenWithout } from './absentees.ts';
+import { sourcesThatMissedWrites } from './absentees.ts';
 import { decideAdmission } from './admission.ts';
-import { lineageOfNode, wasGivenUpFor } from './ancestry.ts';
+import { lineageOfNode, wasDiscardedFor } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
 import {
@@ -19,7 +19,8 @@ import { certificateRemedy } from './other-tls.ts';
 /** S15: handles a reachable cluster that was restored from ours, or rebuilt from another node. */
 export function rejoinRebuilt(facts: LifecycleFacts, answer: Answering): Decision {
   const { data, identity } = facts;
-  if (data.kind !== 'none' && !tookThePlace(facts, answer)) return askWhichOfTwo(facts, answer);
+  if (data.kind !== 'none' && !hasReplacedOurCluster(facts, answer))
+    return askWhichOfTwo(facts, answer);
   const decision = decideAdmission(facts, answer);
   if (decision.kind !== 'act') return decision;
   return {
@@ -35,7 +36,7 @@ export function rejoinRebuilt(facts: LifecycleFacts, answer: Answering): Decisio
  * the rival, whether or not they have quorum now. Joining the rival would make a choice that
  * belongs to an operator.
  */
-export function waitForMates(facts: LifecycleFacts, { clusterId }: Answering): Decision | null {
+export function waitForOwnPeers(facts: LifecycleFacts, { clusterId }: Answering): Decision | null {
   const { data, identity, peers } = facts;
   const own = lostMemberOf(data)?.clusterId ?? identity.clusterId;
   if (own === null || own === clusterId) return null;
@@ -53,7 +54,7 @@ export function waitForMates(facts: LifecycleFacts, { clusterId }: Answering): D
 }
 
 /** S2: only this node left the cluster. The cluster keeps serving, and this node rejoins it. */
-export function rejoinAfterAll(facts: LifecycleFacts, answer: Answering): Decision {
+export function rejoinAfterFailedRollback(facts: LifecycleFacts, answer: Answering): Decision {
   const decision = decideAdmission(facts, answer);
   if (decision.kind !== 'act') return decision;
   return {
@@ -69,14 +70,14 @@ export function rejoinAfterAll(facts: LifecycleFacts, answer: Answering): Decisi
  * it, if it lists this node's address, if this machine was its member, or if it runs on so many of
  * our machines that ours can never regain quorum. A cluster on other machines may be just a copy.
  */
-export function tookThePlace(
+export function hasReplacedOurCluster(
   { identity, data }: Pick<LifecycleFacts, 'identity' | 'data'>,
-  { clusterId, members, record }: Heir | Answering,
+  { clusterId, members, record }: ReplacementCluster | Answering,
 ): boolean {
   const wasMember = data.kind === 'readable' && data.ranLast?.clusterId === clusterId;
-  const absentees = writtenWithout({ identity, data }, { members, record });
+  const absentees = sourcesThatMissedWrites({ identity, data }, { members, record });
   if (!wasMember && absentees.length > 0) return false;
-  const isGivenUp = wasGivenUpFor(record, lineageOfNode(identity));
+  const isGivenUp = wasDiscardedFor(record, lineageOfNode(identity));
   const isSeated = memberAt(members, identity.peerUrl) !== undefined;
   return isGivenUp || wasMember || isSeated || hasOurMachines(data, members);
 }
@@ -92,8 +93,9 @@ export function successorIn(
   const heir = answer.kind === 'silent' ? answer.heir : answer;
   if (heir === undefined || !('record' in heir) || heir.record === null) return null;
   const { clusterId, record } = heir;
-  const isGivenUp = wasGivenUpFor(record, lineageOfNode(identity)) && isRebuiltFrom(identity, heir);
-  if (!isGivenUp || !tookThePlace({ identity, data }, heir)) return null;
+  const isGivenUp =
+    wasDiscardedFor(record, lineageOfNode(identity)) && isRebuiltFrom(identity, heir);
+  if (!isGivenUp || !hasReplacedOurCluster({ identity, data }, heir)) return null;
   return { clusterId, lineage: record.lineage };
 }
 
@@ -137,7 +139,9 @@ export function waitForSuccessor(facts: LifecycleFacts): Decision | null {
 function hasOurMachines(data: OwnData, members: readonly Member[]): boolean {
   const known = data.kind === 'readable' ? (data.members ?? []) : [];
   const ours = known.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
-  const taken = ours.filter((url) => !isEverybodys(url) && memberAt(members, url) !== undefined);
+  const taken = ours.filter(
+    (url) => !isLoopbackPeerUrl(url) && memberAt(members, url) !== undefined,
+  );
   return ours.length > 0 && taken.length >= quorumOf(ours.length);
 }
 
@@ -145,7 +149,7 @@ function hasOurMachines(data: OwnData, members: readonly Member[]): boolean {
 function askWhichOfTwo(facts: LifecycleFacts, answer: Answering): Decision {
   const { clusterId, members } = answer;
   const names = members.map(memberName).join(', ');
-  const absentees = writtenWithout(facts, answer);
+  const absentees = sourcesThatMissedWrites(facts, answer);
   const why =
     absentees.length === 0
       ? 'takes writes on other machines: it took its place, or is a copy'

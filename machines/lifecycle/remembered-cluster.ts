@@ -119,7 +119,10 @@ export function waitForDiscovery(facts: LifecycleFacts, everyone: string): Decis
  * before a cluster is created or restored, etcd is probed at every address where gossip sees no
  * peer.
  */
-export function askAboutUnheard(facts: LifecycleFacts, everyone: string): Decision | null {
+export function askAboutEtcdWithoutGossip(
+  facts: LifecycleFacts,
+  everyone: string,
+): Decision | null {
   const { unheard, identity } = facts;
   if (identity.requiredSize === 1 || unheard.length === 0) return null;
   if (unheard === 'unasked') {

@@ -1,5 +1,5 @@
 import type { Identity } from '../facts.ts';
-import { isEverybodys, isSameAddress } from '../quorum.ts';
+import { isLoopbackPeerUrl, isSameAddress } from '../quorum.ts';
 import { isSecure } from '../schemes.ts';
 
 /** True from `e2d snapshot restore` on a single node until its cluster runs. */
@@ -16,7 +16,7 @@ export function isRestoredAlone({ plan }: Identity): boolean {
 export function withTlsAfterRestore(identity: Identity, peerUrl: string): Identity {
   const { plan, peerUrl: restoredUrl } = identity;
   const addsTls = isSecure(peerUrl) && !isSecure(restoredUrl);
-  const isSameNode = isSameAddress(restoredUrl, peerUrl) || isEverybodys(restoredUrl);
+  const isSameNode = isSameAddress(restoredUrl, peerUrl) || isLoopbackPeerUrl(restoredUrl);
   if (plan === null || !isRestoredAlone(identity) || !addsTls || !isSameNode) return identity;
   const members = plan.plan.members.map((member) => ({ ...member, peerUrl }));
   return { ...identity, peerUrl, plan: { ...plan, plan: { ...plan.plan, members } } };

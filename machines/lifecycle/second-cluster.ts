@@ -2,7 +2,7 @@ import type { BootstrapPlan, ClusterId, Identity, Peer } from '../facts.ts';
 import { runsWithQuorum } from '../quorum.ts';
 
 /** A manually restored node that is about to start. */
-export interface RestoredByHand {
+export interface ManuallyRestoredNode {
   readonly identity: Identity;
   readonly plan: BootstrapPlan;
   /** The cluster id in the restored data, or null if the data has none. */
@@ -13,7 +13,7 @@ export interface RestoredByHand {
  * Returns the plan of a restore that could create a second cluster, or else null. A rollback has
  * all nodes of the cluster in its plan, and a rebuild is covered by S15.
  */
-export function planRestoredByHand(identity: Identity | null): BootstrapPlan | null {
+export function manualRestorePlan(identity: Identity | null): BootstrapPlan | null {
   const { stage, plan } = identity?.plan ?? {};
   const { isByHand, replaces, isRebuild } = plan?.snapshot ?? {};
   const isOwnWord = isByHand === true || replaces !== undefined;
@@ -21,7 +21,10 @@ export function planRestoredByHand(identity: Identity | null): BootstrapPlan | n
 }
 
 /** S2: tells whether a restored node would start a second cluster alongside a peer's cluster. */
-export function isRivalOf({ identity, plan, clusterId }: RestoredByHand, peer: Peer): boolean {
+export function isRivalOf(
+  { identity, plan, clusterId }: ManuallyRestoredNode,
+  peer: Peer,
+): boolean {
   // A peer in the cluster that started from this same data has simply joined it.
   if (peer.clusterId !== null && peer.clusterId === clusterId) return false;
   return servesReplaced(peer, plan) || isTwin(peer, identity, plan);

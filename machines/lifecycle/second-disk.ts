@@ -1,11 +1,11 @@
 import type { KnownVoter } from '../disk-facts.ts';
 import type { Member, Peer, PeerLog } from '../facts.ts';
-import { isOfOneMember, markOf } from '../member-marks.ts';
+import { markOf, marksHaveSameMember } from '../member-marks.ts';
 import { isLiving } from '../membership/signs-of-life.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
-import { logOf, moreFirst } from './older-copy.ts';
+import { byMostCompleteLog, logOf } from './older-copy.ts';
 import { memberOfData } from './own-disk.ts';
 
 /** A node's data, as it is announced in gossip. */
@@ -81,7 +81,7 @@ export function secondDisk(own: Disk, peers: readonly Peer[]): SecondDisk | null
 function isLeftBehind(older: Disk, newer: Disk): boolean {
   const [own] = older.memberMarks ?? [];
   if (own === undefined || !isNewer(newer, older)) return false;
-  const listed = (newer.memberMarks ?? []).filter((mark) => isOfOneMember(mark, own));
+  const listed = (newer.memberMarks ?? []).filter((mark) => marksHaveSameMember(mark, own));
   const here = own.slice(0, 4) + markOf('', older.peerUrl).slice(4);
   return listed.length > 0 && !listed.includes(own) && !listed.includes(here);
 }
@@ -93,11 +93,11 @@ function isLeftBehind(older: Disk, newer: Disk): boolean {
 function isNewer(newer: Disk, older: Disk): boolean {
   if (older.log === undefined) return false;
   if (newer.log === undefined) return newer.status === 'running' && older.movedFrom === undefined;
-  return moreFirst(newer.log, older.log) < 0;
+  return byMostCompleteLog(newer.log, older.log) < 0;
 }
 
 /** S22: of two disks of one member, only the newer one may vote. */
-export function decideBesideSecondDisk(facts: LifecycleFacts): Decision | null {
+export function decideWithSecondDisk(facts: LifecycleFacts): Decision | null {
   const { data, peers } = facts;
   if (data.kind !== 'readable') return null;
   const second = secondDisk(diskOf(facts, { log: logOf(data) }), peers);
@@ -117,7 +117,7 @@ export function decideBesideSecondDisk(facts: LifecycleFacts): Decision | null {
     };
   }
   const [mark = ''] = peer.memberMarks ?? [];
-  const home = listedIn(data).find(({ id }) => isOfOneMember(markOf(id, ''), mark));
+  const home = listedIn(data).find(({ id }) => marksHaveSameMember(markOf(id, ''), mark));
   const address = home?.peerUrls[0] ?? 'another address';
   return {
     ...told,

@@ -1,5 +1,5 @@
 import type { ClusterAnswer, ClusterId, Identity, Peer } from '../facts.ts';
-import { type Descent, descentOf, haveOneOrigin, mayContend } from './ancestry.ts';
+import { type Descent, descentOf, haveCommonOrigin, mayContend } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { LifecycleFacts } from './lifecycle-facts.ts';
 
@@ -43,7 +43,7 @@ export function belongingOf({
  * without data, and only while no live node of our lineage has data.
  * - A cluster without quorum does not apply while ours has quorum.
  */
-export function heardAnswer({
+export function applicableAnswer({
   answer,
   data,
   identity,
@@ -64,6 +64,6 @@ export function heardAnswer({
   if (isRebuiltFrom(identity, answer)) return isOursAlive ? { kind: 'silent' } : answer;
   const isOursLost = data.kind === 'none' && !mates.some((mate) => mate.data === 'readable');
   const isOfOurOrigin =
-    answer.record !== null && haveOneOrigin(descentOf(identity), descentOf(answer.record));
+    answer.record !== null && haveCommonOrigin(descentOf(identity), descentOf(answer.record));
   return isOursLost && isOfOurOrigin ? answer : { kind: 'silent' };
 }

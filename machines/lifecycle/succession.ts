@@ -1,6 +1,6 @@
 import type { Identity, Peer } from '../facts.ts';
 import { runsWithQuorum } from '../quorum.ts';
-import { comesOf, type Descent, descentOf, mayContend } from './ancestry.ts';
+import { type Descent, descendsFrom, descentOf, mayContend } from './ancestry.ts';
 
 /** The facts about a node's own cluster when it meets another one of the same origin. */
 export interface Succession {
@@ -25,14 +25,14 @@ export function rivalsOf({ identity, peers }: Succession): readonly Peer[] {
       peer.liveness === 'alive' &&
       peer.clusterId !== null &&
       peer.clusterId !== clusterId &&
-      (peer.status === 'running' ? mayContend(peer, own) : isHeirAtRest(peer, own)),
+      (peer.status === 'running' ? mayContend(peer, own) : isReplacementWithoutQuorum(peer, own)),
   );
 }
 
 /** A plan is cleared only once its cluster has served. */
-function isHeirAtRest(peer: Peer, own: Descent): boolean {
+function isReplacementWithoutQuorum(peer: Peer, own: Descent): boolean {
   const { data, plan, isHeir } = peer;
-  return data === 'readable' && plan === null && isHeir === true && comesOf(peer, own);
+  return data === 'readable' && plan === null && isHeir === true && descendsFrom(peer, own);
 }
 
 /**
@@ -42,5 +42,5 @@ function isHeirAtRest(peer: Peer, own: Descent): boolean {
 export function rebuiltElsewhere({ identity, peers }: Succession): Peer | undefined {
   return rivalsOf({ identity, peers })
     .filter(runsWithQuorum)
-    .find((peer) => comesOf(peer, descentOf(identity)));
+    .find((peer) => descendsFrom(peer, descentOf(identity)));
 }

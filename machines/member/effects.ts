@@ -1,7 +1,7 @@
 import type { KnownVoter } from '../disk-facts.ts';
 import type { ClusterRecord, EtcdLaunch, MemberId, PinnedSnapshot } from '../facts.ts';
 import type { Seeker } from '../lifecycle/choose-cluster.ts';
-import type { Through } from '../membership/effects.ts';
+import type { ClusterEndpoints } from '../membership/effects.ts';
 import { effect, observer } from '../runtime/declare.ts';
 
 export const memberActors = {
@@ -12,7 +12,7 @@ export const memberActors = {
       /** The state of the disk that the decision assumed. If it has changed, the effect fails. */
       readonly premise: 'data' | 'no-data';
       /** The cluster that etcd joins. Only set during an upgrade or a downgrade. */
-      readonly joins?: Through;
+      readonly joins?: ClusterEndpoints;
     },
     { readonly pid: number }
   >('Starts etcd in its own session, so that it keeps running if e2d exits.', {
@@ -27,7 +27,7 @@ export const memberActors = {
   }),
   /** The endpoints are those of other members, which are asked for the restart lock. */
   endHungEtcd: effect<
-    Through & {
+    ClusterEndpoints & {
       /** True once etcd has answered since it started. Until then it may be reading its data. */
       readonly hasServed: boolean;
     },

@@ -1,12 +1,12 @@
 import type { ClusterView } from '../context.ts';
 import type { ClusterAnswer, Member } from '../facts.ts';
-import { areRivalHeirs, comesOfAny } from '../lifecycle/ancestry.ts';
+import { areRivalReplacements, descendsFromAny } from '../lifecycle/ancestry.ts';
 import { isRebuiltFrom } from '../lifecycle/decide-restore.ts';
-import { isLostAgain, isNeededBack, wentBackInVain } from '../lifecycle/going-back.ts';
-import { successorIn, tookThePlace } from '../lifecycle/rejoin-rebuilt.ts';
-import { heardAnswer } from '../lifecycle/strangers.ts';
+import { isLostAgain, isNeededByOldCluster, rollbackLacksQuorum } from '../lifecycle/going-back.ts';
+import { hasReplacedOurCluster, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
+import { applicableAnswer } from '../lifecycle/strangers.ts';
 import { rivalsOf } from '../lifecycle/succession.ts';
-import { isBeside, isListedAt } from '../quorum.ts';
+import { isListedAt, isNodeOfMember } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext } from './context.ts';
 import { secondDiskSeen } from './own-log.ts';
@@ -19,7 +19,7 @@ import { quorumIsHeld } from './status.ts';
 export const rebuildMs = 5_000;
 
 export function answerIsRebuilt(context: MemberContext, answer: ClusterAnswer): boolean {
-  const heard = heardAnswer({ ...context, answer });
+  const heard = applicableAnswer({ ...context, answer });
   return heard.kind === 'answers' && isRebuiltFrom(context.identity, heard);
 }
 
@@ -29,11 +29,12 @@ export function answerIsRebuilt(context: MemberContext, answer: ClusterAnswer): 
  * was meant to replace but never did.
  */
 export function clusterWasReplaced(context: MemberContext, answer: ClusterAnswer): boolean {
-  const heard = heardAnswer({ ...context, answer });
+  const heard = applicableAnswer({ ...context, answer });
   if (heard.kind !== 'answers') return successorIn(context, heard) !== null;
   const { identity } = context;
-  const isInUse = tookThePlace(context, heard) || areRivalHeirs(identity, heard.record ?? {});
-  return (isRebuiltFrom(identity, heard) && isInUse) || wentBackInVain(context, heard);
+  const isInUse =
+    hasReplacedOurCluster(context, heard) || areRivalReplacements(identity, heard.record ?? {});
+  return (isRebuiltFrom(identity, heard) && isInUse) || rollbackLacksQuorum(context, heard);
 }
 
 /** The cluster serves without this member, because it has the member's old address. */
@@ -51,7 +52,7 @@ export function clusterHasOldAddress(
  * they have lost all data again, and can only restore it together with this node.
  */
 export function oldClusterNeedsUs(context: MemberContext): boolean {
-  return !context.wayBackIsGone && (isNeededBack(context) || isLostAgain(context));
+  return !context.wayBackIsGone && (isNeededByOldCluster(context) || isLostAgain(context));
 }
 
 /**
@@ -80,11 +81,12 @@ export function rivalsWereMissed(context: MemberContext): boolean {
   const { observation, observedAtMs, silentSinceMs } = context;
   const rivals = rivalsOf(context);
   const sources = (observation?.members ?? []).filter((member) =>
-    rivals.some((rival) => isBeside(rival, member)),
+    rivals.some((rival) => isNodeOfMember(rival, member)),
   );
   const missedMs = ({ id }: Member) => (observedAtMs ?? 0) - (silentSinceMs[id] ?? Infinity);
-  const isMissed = sources.length === 0 || sources.some((one) => missedMs(one) >= rebuildMs);
-  return rivalsAreAlive(context) && isMissed;
+  const isKnownSnapshotMissing =
+    sources.length === 0 || sources.some((one) => missedMs(one) >= rebuildMs);
+  return rivalsAreAlive(context) && isKnownSnapshotMissing;
 }
 
 export function processWasStalled(_: unknown, delayMs: number): boolean {
@@ -96,7 +98,9 @@ export function processWasStalled(_: unknown, delayMs: number): boolean {
  */
 export function rivalsAreWithstood(context: MemberContext): boolean {
   const { withstood = [] } = context.identity;
-  return rivalsAreAlive(context) && rivalsOf(context).some((one) => comesOfAny(one, withstood));
+  return (
+    rivalsAreAlive(context) && rivalsOf(context).some((one) => descendsFromAny(one, withstood))
+  );
 }
 
 /**

@@ -1,7 +1,7 @@
-import { ordersIn } from '../cluster-orders.ts';
+import { desiredStateIn } from '../cluster-orders.ts';
 import type { ClusterRecord, Fault } from '../facts.ts';
 import { isOutdated } from '../lifecycle/cluster-record.ts';
-import { isBoundToGoBack } from '../lifecycle/going-back.ts';
+import { isBoundByRollback } from '../lifecycle/going-back.ts';
 import type { LineageParent } from '../lineage-facts.ts';
 import { changeRequest } from '../membership/change-inputs.ts';
 import { message } from '../messages.ts';
@@ -20,7 +20,8 @@ export function desiredStateHasChanged({ identity }: MemberContext, { size }: Ow
   if (size === undefined || size.lineage !== identity.lineage) return false;
   if (isOutdated(size, identity)) return false;
   return (
-    hasEnded(identity) || JSON.stringify(ordersIn(size)) !== JSON.stringify(ordersIn(identity))
+    hasEnded(identity) ||
+    JSON.stringify(desiredStateIn(size)) !== JSON.stringify(desiredStateIn(identity))
   );
 }
 
@@ -60,7 +61,7 @@ export function meetPeersRequest({ identity }: MemberContext): EffectInput<'meet
 
 export function recordRequest(context: MemberContext): EffectInput<'recordCluster'> {
   const { identity } = context;
-  const plan = isBoundToGoBack(identity) ? undefined : identity.plan?.plan;
+  const plan = isBoundByRollback(identity) ? undefined : identity.plan?.plan;
   const clusterId = ownStatus(context)?.clusterId ?? '';
   // The cluster record may be missing while a node joins, but the members remember its content.
   const mate = context.peers.find((peer) => peer.clusterId === clusterId && peer.lineage !== null);
@@ -90,7 +91,7 @@ function recordOf({ identity }: MemberContext, lineage: string): ClusterRecord {
   const isKnown = identity.lineage === lineage && parent !== undefined;
   return {
     lineage,
-    ...ordersIn(identity),
+    ...desiredStateIn(identity),
     ...(isKnown ? { parent } : {}),
     ...(ancestors === undefined ? {} : { ancestors }),
   };

@@ -1,6 +1,6 @@
 import type { ClusterView, NodeContext } from '../context.ts';
 import type { Identity, Member, MemberStatus, Peer } from '../facts.ts';
-import { isBoundToGoBack } from '../lifecycle/going-back.ts';
+import { isBoundByRollback } from '../lifecycle/going-back.ts';
 import { isSteward } from '../membership/steward.ts';
 import type { SeenPause } from '../pause-facts.ts';
 import { committedIndex, isListedAt, runsWithQuorum } from '../quorum.ts';
@@ -72,7 +72,7 @@ export function isSettled(context: ClusterView): boolean {
   return (
     status !== null &&
     isVoter(context) &&
-    (identity.plan === null || isBoundToGoBack(identity)) &&
+    (identity.plan === null || isBoundByRollback(identity)) &&
     identity.lineage !== null &&
     // This cluster serves after all, so the record that it was replaced must be cleared (S15).
     identity.supersededBy === undefined &&

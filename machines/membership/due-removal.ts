@@ -1,4 +1,4 @@
-import { ordersIn } from '../cluster-orders.ts';
+import { desiredStateIn } from '../cluster-orders.ts';
 import type { ClusterView } from '../context.ts';
 import { isResponsibleNode, pauseSeen } from '../member/status.ts';
 import type { MembershipChange } from './evidence.ts';
@@ -40,5 +40,5 @@ export function keptMemberOf(context: RemovalView): KeptMember | null {
 
 function seatsSeen({ observation, peers, identity }: RemovalView): Seats {
   const { members = [], statuses = {} } = observation ?? {};
-  return { members, statuses, peers, ...ordersIn(identity) };
+  return { members, statuses, peers, ...desiredStateIn(identity) };
 }

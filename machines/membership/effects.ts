@@ -1,6 +1,6 @@
 import type { ClusterId, Fault, Member, MemberId } from '../facts.ts';
-import { effect, type WishNames } from '../runtime/declare.ts';
 import type { Refusal } from '../rules.ts';
+import { effect, type WishNames } from '../runtime/declare.ts';
 import type { MembershipChange, MembershipPolicy } from './evidence.ts';
 import type { Place } from './zones.ts';
 
@@ -28,7 +28,7 @@ interface HeldBack {
 }
 
 /** How to reach the cluster through other members. */
-export interface Through {
+export interface ClusterEndpoints {
   /** Client URLs, in the order in which they are tried. */
   readonly endpoints: readonly string[];
   /** The cluster that must answer there (S22), or null if it is not known yet. */
@@ -36,7 +36,7 @@ export interface Through {
 }
 
 /** A request for work under the membership lock. A member is changed through another member. */
-export interface ChangeRequest extends Through {
+export interface ChangeRequest extends ClusterEndpoints {
   readonly requiredSize: number;
   readonly policy: MembershipPolicy;
   /** This node's zone, if any. A removal needs it, because gossip only reports the other nodes. */
@@ -46,7 +46,10 @@ export interface ChangeRequest extends Through {
 export const membershipActors = {
   addLearner: effect<ChangeRequest & { readonly peerUrl: string }, ChangeOutcome>(
     'Adds this node to the cluster as a learner, under the membership lock.',
-    { words: ({ peerUrl }, names) => changeInWords({ kind: 'addLearner', peerUrl }, names) },
+    {
+      words: ({ peerUrl }, names) =>
+        describeMembershipChange({ kind: 'addLearner', peerUrl }, names),
+    },
   ),
   replaceMember: effect<
     ChangeRequest & { readonly peerUrl: string; readonly memberId: MemberId },
@@ -59,7 +62,7 @@ export const membershipActors = {
   changeMembership: effect<ChangeRequest & { readonly change: MembershipChange }, ChangeOutcome>(
     'Promotes a learner, updates peer URLs or removes a member, after checking the evidence again.',
     {
-      words: ({ change }, names) => changeInWords(change, names),
+      words: ({ change }, names) => describeMembershipChange(change, names),
       removes: ({ change }) => (change.kind === 'remove' ? change.memberId : null),
     },
   ),
@@ -71,7 +74,7 @@ export const membershipActors = {
   ),
 };
 
-function changeInWords(change: MembershipChange, { node, nameOf }: WishNames): string {
+function describeMembershipChange(change: MembershipChange, { node, nameOf }: WishNames): string {
   switch (change.kind) {
     case 'remove':
       return `removed member ${nameOf(change.memberId)}`;

@@ -40,7 +40,7 @@ export type RemovalGround =
  * The leader's view of all logs, read twice after a write. At the second reading, a live member has
  * everything that was committed at the first, or at least more than it had then.
  */
-export interface RaftLooks {
+export interface RaftProgressPair {
   readonly first: RaftProgress;
   readonly second: RaftProgress;
 }
@@ -65,7 +65,7 @@ export interface ClusterEvidence {
    */
   readonly places?: readonly Place[];
   /** Null if it was not requested, or if the leader is unreachable. */
-  readonly raft: RaftLooks | null;
+  readonly raft: RaftProgressPair | null;
   /**
    * True if the cloud reports the member's machine as terminated. The cloud is asked only if the
    * leader is unreachable.

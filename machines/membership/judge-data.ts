@@ -35,11 +35,11 @@ export function judgeData(members: readonly HashedMember[]): DataVerdict {
     const isWhole = hashes.length === members.length || members.length === 1;
     return { kind: isWhole ? 'same' : 'unknown' };
   }
-  const most = hashOfMost(members);
+  const most = majorityHash(members);
   if (most === undefined) return { kind: 'disputed' };
   const differing = members.filter(({ hash }) => hash !== null && hash !== most);
   const names = differing.map(({ name }) => name);
-  if (provenHash(members) !== undefined) return { kind: 'differing', names };
+  if (trustedMajorityHash(members) !== undefined) return { kind: 'differing', names };
   const copies = members.filter(({ hash, mayBeCopy }) => mayBeCopy && hash === most);
   return { kind: 'differing', names, copies: copies.map(({ name }) => name) };
 }
@@ -55,24 +55,24 @@ export function isUndecided(verdict: DataVerdict): boolean {
  */
 export function isSuspect(name: string, members: readonly HashedMember[]): boolean {
   const own = members.find((one) => one.name === name)?.hash ?? null;
-  const most = provenHash(members);
+  const most = trustedMajorityHash(members);
   return most === undefined ? isUndecided(judgeData(members)) : own !== most;
 }
 
 /** Tells whether a majority of all members has the same data as this one. */
-export function isOfMost(name: string, members: readonly HashedMember[]): boolean {
+export function matchesMajorityHash(name: string, members: readonly HashedMember[]): boolean {
   const own = members.find((one) => one.name === name)?.hash ?? null;
-  return own !== null && own === provenHash(members);
+  return own !== null && own === trustedMajorityHash(members);
 }
 
 /** Returns the majority's hash. If any member differs, possible copies are not counted. */
-function provenHash(members: readonly HashedMember[]): number | undefined {
-  const most = hashOfMost(members);
+function trustedMajorityHash(members: readonly HashedMember[]): number | undefined {
+  const most = majorityHash(members);
   if (members.every(({ hash }) => hash === null || hash === most)) return most;
-  return hashOfMost(members.map((one) => (one.mayBeCopy ? { ...one, hash: null } : one)));
+  return majorityHash(members.map((one) => (one.mayBeCopy ? { ...one, hash: null } : one)));
 }
 
-function hashOfMost(members: readonly HashedMember[]): number | undefined {
+function majorityHash(members: readonly HashedMember[]): number | undefined {
   const hashes = members.flatMap(({ hash }) => hash ?? []);
   return hashes.find(
     (hash) => hashes.filter((one) => one === hash).length >= quorumOf(members.length),

@@ -1,7 +1,7 @@
 import type { Member, MemberId } from '../facts.ts';
 import { memberName, quorumMargin, votersOf } from '../quorum.ts';
 import { servingVoters } from './signs-of-life.ts';
-import { departingMember, type SizeSight, seatsOf } from './size.ts';
+import { departingMember, type ResizeFacts, seatsOf } from './size.ts';
 
 /** One step of a resize. */
 export interface SizeStep {
@@ -23,7 +23,7 @@ export interface SizePlan {
  * Plans a resize from the current state. Standby nodes join one at a time, or members leave
  * according to S25. The node that carries it out plans again before each step.
  */
-export function planSize(sight: SizeSight, standingBy: readonly string[]): SizePlan {
+export function planSize(sight: ResizeFacts, standingBy: readonly string[]): SizePlan {
   const seats = seatsOf(sight);
   const joining = Math.max(0, seats - sight.members.length);
   const { members } = sight;
@@ -50,7 +50,7 @@ function joins(
   });
 }
 
-function leaves(sight: SizeSight): readonly SizeStep[] {
+function leaves(sight: ResizeFacts): readonly SizeStep[] {
   const member = departingMember(sight);
   if (member === undefined) return [];
   const members = sight.members.filter(({ id }) => id !== member.id);
@@ -64,6 +64,6 @@ function without<T>(record: Readonly<Record<MemberId, T>>, id: MemberId) {
   return Object.fromEntries(Object.entries(record).filter(([key]) => key !== id));
 }
 
-function marginOf(sight: SizeSight & { readonly members: readonly Member[] }): number {
+function marginOf(sight: ResizeFacts & { readonly members: readonly Member[] }): number {
   return quorumMargin(servingVoters(sight).length, votersOf(sight.members).length);
 }

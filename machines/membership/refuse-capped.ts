@@ -16,7 +16,7 @@ export function refuseCapped(
   const removals = removedLastHour.filter(
     (removed) => removed !== id && !lostBefore?.memberIds.includes(removed),
   ).length;
-  if (removals < maxRemovalsPerHour) return refuseHasty(lostBefore, maxRemovalsPerHour);
+  if (removals < maxRemovalsPerHour) return refuseRepeatedDiskLoss(lostBefore, maxRemovalsPerHour);
   return {
     rule: 'S14',
     sentence: `${removals} members were removed in the last hour, and the cap is ${maxRemovalsPerHour}`,
@@ -33,7 +33,7 @@ function raiseCap(cap: number, text: string): Remedy {
 const minuteMs = 60_000;
 
 /** A machine that keeps losing its disk is replaced with a back-off of up to 16 minutes. */
-function refuseHasty(lost: LostBefore | undefined, cap: number): Refusal | null {
+function refuseRepeatedDiskLoss(lost: LostBefore | undefined, cap: number): Refusal | null {
   const times = lost?.memberIds.length ?? 0;
   if (lost === undefined || times < cap) return null;
   const leftMs = Math.min(2 ** (times - cap), 16) * minuteMs - lost.sinceMs;

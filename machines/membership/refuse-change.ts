@@ -2,8 +2,8 @@ import { inWords } from '../durations.ts';
 import type { Member, Peer } from '../facts.ts';
 import {
   committedIndex,
-  isBeside,
   isListedAt,
+  isNodeOfMember,
   learnersOf,
   memberAt,
   memberName,
@@ -18,8 +18,8 @@ import type { ClusterEvidence, MembershipChange, MembershipPolicy } from './evid
 import { refuseCapped } from './refuse-capped.ts';
 import { refuseMove, refuseRelisting } from './refuse-move.ts';
 import { refusePaused } from './refuse-paused.ts';
-import { refusePair, refuseVainAddition } from './refuse-vain-addition.ts';
-import { refuseVainRemoval } from './refuse-vain-removal.ts';
+import { refuseRepeatedAddition, refuseTwoMemberCluster } from './refuse-vain-addition.ts';
+import { refuseUselessRemoval } from './refuse-vain-removal.ts';
 import {
   aliveInGossip,
   followsLeader,
@@ -127,13 +127,13 @@ function refuseAddition(peerUrl: string, evidence: ClusterEvidence): Refusal | n
   }
   const misplaced =
     refuseOtherScheme(members, peerUrl) ??
-    refuseBesideMisplaced(members, evidence.peers) ??
-    refuseBesideSharedAddress(members);
+    refuseWhileMemberIsMisplaced(members, evidence.peers) ??
+    refuseWhileAddressIsShared(members);
   if (misplaced !== null) return misplaced;
   return (
     refuseSecondLearner(members) ??
-    refuseVainAddition(peerUrl, evidence) ??
-    refusePair(peerUrl, evidence)
+    refuseRepeatedAddition(peerUrl, evidence) ??
+    refuseTwoMemberCluster(peerUrl, evidence)
   );
 }
 
@@ -142,12 +142,12 @@ function refuseAddition(peerUrl: string, evidence: ClusterEvidence): Refusal | n
  * that only it can reach, and must correct that first. Several members already reach each other at
  * their listed addresses, so those stay.
  */
-function refuseBesideMisplaced(
+function refuseWhileMemberIsMisplaced(
   [member, ...others]: readonly Member[],
   peers: readonly Peer[],
 ): Refusal | null {
   if (member === undefined || others.length > 0) return null;
-  const node = peers.find((peer) => peer.liveness === 'alive' && isBeside(peer, member));
+  const node = peers.find((peer) => peer.liveness === 'alive' && isNodeOfMember(peer, member));
   if (node === undefined || isListedAt(member, node.peerUrl)) return null;
   const listed = member.peerUrls.join(', ');
   return {
@@ -159,7 +159,7 @@ function refuseBesideMisplaced(
 /**
  * S13: etcd starts no new member while two members share an address, as can happen after a move.
  */
-function refuseBesideSharedAddress(members: readonly Member[]): Refusal | null {
+function refuseWhileAddressIsShared(members: readonly Member[]): Refusal | null {
   for (const [at, member] of members.entries()) {
     const url = member.peerUrls.find((url) =>
       members.slice(0, at).some((one) => isListedAt(one, url)),
@@ -234,8 +234,8 @@ function refuseGround(
   switch (ground.kind) {
     case 'gone':
       return (
-        refuseUnprovenGone(member, ground.heldMs, evidence, policy) ??
-        refuseVainRemoval(member, silentVoters(evidence).length, evidence)
+        refuseWithoutEvidence(member, ground.heldMs, evidence, policy) ??
+        refuseUselessRemoval(member, silentVoters(evidence).length, evidence)
       );
     case 'sameAddress':
       return (
@@ -254,7 +254,7 @@ function silentVoters(evidence: ClusterEvidence): readonly Member[] {
 }
 
 /** S11: a removal needs three independent kinds of evidence, held for the whole timeout. */
-function refuseUnprovenGone(
+function refuseWithoutEvidence(
   member: Member,
   heldMs: number,
   evidence: ClusterEvidence,

@@ -1,5 +1,5 @@
 import type { MemberId } from '../facts.ts';
-import { healthyVoters, isBeside, learnersOf, memberName, votersOf } from '../quorum.ts';
+import { healthyVoters, isNodeOfMember, learnersOf, memberName, votersOf } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
 import { refuseWithoutMajority } from './refuse-change.ts';
@@ -29,16 +29,19 @@ export function refuseRestart(evidence: ClusterEvidence, trust = asBefore): Refu
   return (
     refusePaused(evidence) ??
     refuseWithoutMajority(evidence) ??
-    refuseSecondAway(evidence, trust) ??
+    refuseSecondUnavailable(evidence, trust) ??
     trust.refusal
   );
 }
 
 /** S14: a member may be briefly unavailable only if all others are healthy. Null if it may. */
-export function refuseSecondAway(evidence: ClusterEvidence, trust = asBefore): Refusal | null {
+export function refuseSecondUnavailable(
+  evidence: ClusterEvidence,
+  trust = asBefore,
+): Refusal | null {
   return (
     refuseChangeUnderWay(evidence) ??
-    refuseBesideIll(evidence, trust) ??
+    refuseWhileVoterIsUnhealthy(evidence, trust) ??
     refuseBeforeNewcomer(evidence)
   );
 }
@@ -54,7 +57,7 @@ function refuseBeforeNewcomer({
   const newcomer = peers.find(
     (peer) =>
       peer.liveness === 'alive' &&
-      !members.some((member) => isBeside(peer, member)) &&
+      !members.some((member) => isNodeOfMember(peer, member)) &&
       !leaving.some(({ name, mayReturn }) => name === peer.name && mayReturn !== true),
   );
   if (newcomer === undefined) return null;
@@ -73,7 +76,7 @@ function refuseChangeUnderWay({ members }: ClusterEvidence): Refusal | null {
   };
 }
 
-function refuseBesideIll(
+function refuseWhileVoterIsUnhealthy(
   { members, statuses }: ClusterEvidence,
   { trustedAnew }: TrustReport,
 ): Refusal | null {

@@ -1,6 +1,6 @@
-import type { ClusterOrders } from '../cluster-orders.ts';
+import type { ClusterDesiredState } from '../cluster-orders.ts';
 import type { Peer } from '../facts.ts';
-import { isBeside } from '../quorum.ts';
+import { isNodeOfMember } from '../quorum.ts';
 import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
@@ -10,18 +10,18 @@ import { isMeantFor, seatsOf } from './size.ts';
  * The hourly cap on additions of one node that never reach promotion. A learner does not affect
  * quorum, so the operator's cap on removals does not apply to additions.
  */
-const maxVainAdditionsPerHour = 12;
+const maxFailedAdditionsPerHour = 12;
 
 /** S14: a node that is added repeatedly and never becomes a voter needs an operator. */
-export function refuseVainAddition(
+export function refuseRepeatedAddition(
   peerUrl: string,
   { unfinishedAdditions }: Pick<ClusterEvidence, 'unfinishedAdditions'>,
 ): Refusal | null {
   const vain = unfinishedAdditions.filter((url) => url === peerUrl).length;
-  if (vain < maxVainAdditionsPerHour) return null;
+  if (vain < maxFailedAdditionsPerHour) return null;
   return {
     rule: 'S14',
-    sentence: `${peerUrl} was added ${vain} times in the last hour and never became a voter, and the cap is ${maxVainAdditionsPerHour}`,
+    sentence: `${peerUrl} was added ${vain} times in the last hour and never became a voter, and the cap is ${maxFailedAdditionsPerHour}`,
     ...advise(
       takeAction(
         'fix-cause',
@@ -35,9 +35,9 @@ export function refuseVainAddition(
  * S13: a cluster of two tolerates no failure. So a single member that should grow waits until two
  * more nodes are present, and then passes through that size quickly.
  */
-export function refusePair(
+export function refuseTwoMemberCluster(
   peerUrl: string,
-  { members, peers, ...size }: ClusterOrders & Pick<ClusterEvidence, 'members' | 'peers'>,
+  { members, peers, ...size }: ClusterDesiredState & Pick<ClusterEvidence, 'members' | 'peers'>,
 ): Refusal | null {
   if (members.length > 1 || size.requiredSize > 1 || seatsOf(size) === 2) return null;
   // The third node may be trying to join at the same time, and is then briefly not a spare.
@@ -46,7 +46,7 @@ export function refusePair(
     (peer.status === 'surveying' || peer.status === 'starting') &&
     peer.peerUrl !== peerUrl &&
     isMeantFor(peer, size) &&
-    !members.some((member) => isBeside(peer, member));
+    !members.some((member) => isNodeOfMember(peer, member));
   if (peers.some(isThird)) return null;
   return {
     rule: 'S13',

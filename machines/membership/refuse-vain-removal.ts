@@ -1,22 +1,22 @@
-import type { ClusterOrders } from '../cluster-orders.ts';
+import type { ClusterDesiredState } from '../cluster-orders.ts';
 import type { Member, Peer } from '../facts.ts';
-import { isBeside, memberName, quorumOf, votersOf } from '../quorum.ts';
+import { isNodeOfMember, memberName, quorumOf, votersOf } from '../quorum.ts';
 import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import { refuseOtherScheme } from '../schemes.ts';
-import { clusterVersionOf, misfitBeside } from '../versions/fit.ts';
+import { clusterVersionOf, versionConflictWithCluster } from '../versions/fit.ts';
 import type { ClusterEvidence } from './evidence.ts';
-import { isMeantFor, wasSentAway } from './size.ts';
+import { hasDataOfDepartedMember, isMeantFor } from './size.ts';
 
 /** The facts that show what a cluster gains by a removal. */
-export type Seats = ClusterOrders & Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>;
+export type Seats = ClusterDesiredState & Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>;
 
 /**
  * S11: a dead member may return with its data, and quorum may need it by then. So it is removed
  * only if the cluster gains: another node can replace it, or the quorum gets smaller without all
  * `gone` members.
  */
-export function refuseVainRemoval(
+export function refuseUselessRemoval(
   member: Member,
   gone: number,
   seats: Seats,
@@ -49,9 +49,9 @@ function canReplace(peer: Peer, member: Member, seats: Seats): boolean {
     isReady &&
     peer.data !== 'unknown' &&
     (isMeantFor(peer, seats) || peer.lostMember === member.id) &&
-    !wasSentAway(peer, seats) &&
-    !isBoundToMisfit(peer, seats) &&
-    !others.some((one) => one.name === peer.name || isBeside(peer, one)) &&
+    !hasDataOfDepartedMember(peer, seats) &&
+    !hasIncompatiblePinnedVersion(peer, seats) &&
+    !others.some((one) => one.name === peer.name || isNodeOfMember(peer, one)) &&
     refuseOtherScheme(others, peer.peerUrl) === null
   );
 }
@@ -59,8 +59,13 @@ function canReplace(peer: Peer, member: Member, seats: Seats): boolean {
 /**
  * S23: a node with a configured etcd version will not download a compatible one in order to join.
  */
-function isBoundToMisfit({ etcdIsNamed, etcdVersion }: Peer, { statuses }: Seats): boolean {
+function hasIncompatiblePinnedVersion(
+  { etcdIsNamed, etcdVersion }: Peer,
+  { statuses }: Seats,
+): boolean {
   const members = Object.values(statuses).map(({ version }) => version);
   const cluster = clusterVersionOf(members);
-  return etcdIsNamed === true && misfitBeside(etcdVersion, { cluster, members }) !== null;
+  return (
+    etcdIsNamed === true && versionConflictWithCluster(etcdVersion, { cluster, members }) !== null
+  );
 }

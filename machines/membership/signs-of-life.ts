@@ -1,6 +1,6 @@
 import type { Member, MemberId, Peer, RaftProgress } from '../facts.ts';
 import { healthyVoters, isListedAt, runsWithQuorum, votersOf } from '../quorum.ts';
-import type { ClusterEvidence, RaftLooks } from './evidence.ts';
+import type { ClusterEvidence, RaftProgressPair } from './evidence.ts';
 
 type Sight = Pick<ClusterEvidence, 'members' | 'peers'>;
 
@@ -96,7 +96,7 @@ export function isSilent(
 }
 
 /** The third kind of evidence: tells whether a member has the latest write, or is catching up. */
-export function followsLeader(id: MemberId, raft: RaftLooks): boolean {
+export function followsLeader(id: MemberId, raft: RaftProgressPair): boolean {
   return hasAdvanced(id, raft) || matchOf(id, raft.second) >= raft.first.commit;
 }
 
@@ -113,7 +113,7 @@ export function isHeardByOthers(
 }
 
 /** Tells whether a member's log advanced between the two readings from the leader. */
-export function hasAdvanced(id: MemberId, { first, second }: RaftLooks): boolean {
+export function hasAdvanced(id: MemberId, { first, second }: RaftProgressPair): boolean {
   return matchOf(id, second) > matchOf(id, first);
 }
 

@@ -1,9 +1,9 @@
-import type { ClusterOrders } from '../cluster-orders.ts';
+import type { ClusterDesiredState } from '../cluster-orders.ts';
 import type { ClusterId, Member, MemberId, Peer } from '../facts.ts';
 import { mayBeMember } from '../member-marks.ts';
 import {
   committedIndex,
-  isBeside,
+  isNodeOfMember,
   leaderStatus,
   learnersOf,
   memberName,
@@ -20,7 +20,7 @@ import { zoneOf } from './zones.ts';
 export function seatsOf({
   requiredSize,
   wantedSize = requiredSize,
-}: Pick<ClusterOrders, 'requiredSize' | 'wantedSize'>): number {
+}: Pick<ClusterDesiredState, 'requiredSize' | 'wantedSize'>): number {
   return wantedSize;
 }
 
@@ -29,15 +29,18 @@ export function seatsOf({
  * rewritten yet, the size comes from a member's gossip. Undefined if neither is available.
  */
 export function sizeOfCluster(
-  { clusterId, record }: { readonly clusterId: ClusterId; readonly record: ClusterOrders | null },
+  {
+    clusterId,
+    record,
+  }: { readonly clusterId: ClusterId; readonly record: ClusterDesiredState | null },
   peers: readonly Peer[],
-): ClusterOrders | undefined {
+): ClusterDesiredState | undefined {
   return record ?? peers.find((peer) => runsWithQuorum(peer) && peer.clusterId === clusterId);
 }
 
 /** Tells whether this is a cluster's current, former or desired size, so that a node fits it. */
 export function fitsSize(
-  { requiredSize, wantedSize, formerSizes = [] }: ClusterOrders,
+  { requiredSize, wantedSize, formerSizes = [] }: ClusterDesiredState,
   size: number,
 ): boolean {
   return [requiredSize, wantedSize, ...formerSizes].includes(size);
@@ -49,7 +52,7 @@ export function fitsSize(
  */
 export function isMeantFor(
   { clusterId, requiredSize }: Pick<Peer, 'clusterId' | 'requiredSize'>,
-  size: ClusterOrders,
+  size: ClusterDesiredState,
 ): boolean {
   return clusterId !== null || fitsSize(size, requiredSize);
 }
@@ -57,12 +60,15 @@ export function isMeantFor(
 /** A member id, or null if it is unknown. */
 type Known = { readonly id: MemberId | null };
 
-export function isToLeave({ id }: Known, { leaving = [] }: ClusterOrders): boolean {
+export function isToLeave({ id }: Known, { leaving = [] }: ClusterDesiredState): boolean {
   return leaving.some((one) => one.id === id);
 }
 
 /** Tells whether a member was asked to leave, and its node must stand by until it may return. */
-export function isSentAway({ id }: Known, { leaving = [] }: ClusterOrders): boolean {
+export function mustStandByAfterLeaving(
+  { id }: Known,
+  { leaving = [] }: ClusterDesiredState,
+): boolean {
   return leaving.some((one) => one.id === id && !one.mayReturn);
 }
 
@@ -72,7 +78,7 @@ export function isSentAway({ id }: Known, { leaving = [] }: ClusterOrders): bool
  */
 export function leftByOrder(
   member: Known,
-  size: ClusterOrders,
+  size: ClusterDesiredState,
   membersBefore: number = size.requiredSize,
 ): boolean {
   return membersBefore > seatsOf(size) || isToLeave(member, size);
@@ -82,9 +88,9 @@ export function leftByOrder(
  * Tells whether a node may have the data of a member that was asked to leave. It then stands by
  * until it may return. A reinstalled node has no data, and joins.
  */
-export function wasSentAway(
+export function hasDataOfDepartedMember(
   peer: Pick<Peer, 'data' | 'memberMarks'>,
-  { leaving = [] }: Pick<ClusterOrders, 'leaving'>,
+  { leaving = [] }: Pick<ClusterDesiredState, 'leaving'>,
 ): boolean {
   return (
     peer.data === 'readable' &&
@@ -93,7 +99,7 @@ export function wasSentAway(
 }
 
 /** The facts that decide which member leaves. */
-export type SizeSight = ClusterOrders &
+export type ResizeFacts = ClusterDesiredState &
   Pick<ClusterEvidence, 'members' | 'statuses' | 'peers' | 'places'>;
 
 /**
@@ -101,11 +107,11 @@ export type SizeSight = ClusterOrders &
  * until every seat is filled, so that two such members are never gone at once. A member that leaves
  * on exit goes only while its node is stopping.
  */
-function isToGo(member: Member, sight: SizeSight): boolean {
+function mayLeaveNow(member: Member, sight: ResizeFacts): boolean {
   const { members, peers, leaving = [] } = sight;
   const order = leaving.find(({ id }) => id === member.id);
   if (order?.isEnding) {
-    const node = peers.find((peer) => isBeside(peer, member));
+    const node = peers.find((peer) => isNodeOfMember(peer, member));
     // Being unreachable is not enough, because its e2d may have crashed while etcd still serves
     // (S16).
     return node?.liveness === 'left' || (node?.liveness === 'alive' && node.status === 'stopping');
@@ -119,7 +125,7 @@ function isToGo(member: Member, sight: SizeSight): boolean {
  * if it was asked to. When the cluster shrinks, a learner leaves first because it would block other
  * changes (S13), and then a member that does not serve.
  */
-export function departingMember(sight: SizeSight): Member | undefined {
+export function departingMember(sight: ResizeFacts): Member | undefined {
   const { members, wantedSize, leaving } = sight;
   // This runs at every step of the chart, and almost always nothing is requested.
   if (wantedSize === undefined && leaving === undefined) return undefined;
@@ -127,13 +133,13 @@ export function departingMember(sight: SizeSight): Member | undefined {
   const serving = servingVoters(sight);
   const ill = votersOf(members).filter((member) => !serving.includes(member));
   if (wantedSize !== undefined && members.length > wantedSize) {
-    return learner ?? ill[0] ?? farewellOrder(sight)[0];
+    return learner ?? ill[0] ?? departureOrder(sight)[0];
   }
-  if (members.length === 1 || (learner !== undefined && !isToGo(learner, sight))) {
+  if (members.length === 1 || (learner !== undefined && !mayLeaveNow(learner, sight))) {
     return undefined;
   }
-  const candidates = learner ? [learner] : ill.length > 0 ? ill : farewellOrder(sight);
-  return candidates.find((member) => isToGo(member, sight));
+  const candidates = learner ? [learner] : ill.length > 0 ? ill : departureOrder(sight);
+  return candidates.find((member) => mayLeaveNow(member, sight));
 }
 
 /**
@@ -142,7 +148,7 @@ export function departingMember(sight: SizeSight): Member | undefined {
  * the ones that lag far behind. Every node chooses the same member, regardless of concurrent
  * writes.
  */
-function farewellOrder(sight: SizeSight): readonly Member[] {
+function departureOrder(sight: ResizeFacts): readonly Member[] {
   const { members, statuses, peers, places = peers } = sight;
   const zones = votersOf(members).map((voter) => zoneOf(voter, places));
   const neighbours = (member: Member) => {
@@ -152,7 +158,7 @@ function farewellOrder(sight: SizeSight): readonly Member[] {
   const committed = committedIndex(statuses) ?? 0;
   const isFarBehind = ({ id }: Member) =>
     Number(committed - (statuses[id]?.raftAppliedIndex ?? 0) > usualLagEntries);
-  const told = (member: Member) => Number(isToGo(member, sight));
+  const told = (member: Member) => Number(mayLeaveNow(member, sight));
   const leaderId = leaderStatus(statuses)?.memberId;
   return servingVoters(sight)
     .filter(({ id }) => leaderId !== undefined && id !== leaderId)
@@ -170,10 +176,10 @@ function farewellOrder(sight: SizeSight): readonly Member[] {
  * healthy, and one that stays must be reachable. A voter that is also leaving would only hand it
  * back.
  */
-export function leaderIsToLeave(sight: SizeSight): boolean {
+export function leaderIsToLeave(sight: ResizeFacts): boolean {
   const { members, statuses } = sight;
   const leader = members.find(({ id }) => id === leaderStatus(statuses)?.memberId);
-  if (leader === undefined || !isToGo(leader, sight)) return false;
+  if (leader === undefined || !mayLeaveNow(leader, sight)) return false;
   const isWell = servingVoters(sight).length === members.length;
   return isWell && members.some((one) => !isToLeave(one, sight) && statuses[one.id] !== undefined);
 }

@@ -1,5 +1,5 @@
 import type { Member, MemberId, Peer } from '../facts.ts';
-import { isBeside, runsWithQuorum, votersOf } from '../quorum.ts';
+import { isNodeOfMember, runsWithQuorum, votersOf } from '../quorum.ts';
 
 /**
  * Tells whether this node is the steward, which manages the member list, the snapshots and other
@@ -17,9 +17,9 @@ export function isSteward(facts: {
   if (leaderId === own.memberId) return true;
   const running = peers.filter(runsWithQuorum);
   const leader = members.find(({ id }) => id === leaderId);
-  if (leader && running.some((peer) => isBeside(peer, leader))) return false;
+  if (leader && running.some((peer) => isNodeOfMember(peer, leader))) return false;
   const mates = running.filter((peer) =>
-    votersOf(members).some((member) => isBeside(peer, member)),
+    votersOf(members).some((member) => isNodeOfMember(peer, member)),
   );
   return mates.every((peer) => own.name < peer.name);
 }

@@ -1,8 +1,8 @@
 import type { Member, MemberId, MemberStatus, Peer } from '../facts.ts';
 import { learnersOf } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
-import type { MembershipChange, MembershipPolicy, RaftLooks } from './evidence.ts';
-import { refuseVainRemoval, type Seats } from './refuse-vain-removal.ts';
+import type { MembershipChange, MembershipPolicy, RaftProgressPair } from './evidence.ts';
+import { refuseUselessRemoval, type Seats } from './refuse-vain-removal.ts';
 import { hasAdvanced, isSilent } from './signs-of-life.ts';
 
 /**
@@ -22,7 +22,7 @@ export interface SuspicionFacts {
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
   readonly peers: readonly Peer[];
   /** The leader's view in the previous and the current observation. Null if either is missing. */
-  readonly raft: RaftLooks | null;
+  readonly raft: RaftProgressPair | null;
   /** The longest gap between two observations that does not interrupt the evidence. */
   readonly maxGapMs: number;
 }
@@ -61,7 +61,9 @@ export function dueRemoval(
   heldBack: MemberId | null = null,
 ): MembershipChange | null {
   const kept = keptMember(suspicions, policy, seats);
-  const ripe = suspicions.filter((one) => isRipe(one, policy) && one.memberId !== kept?.memberId);
+  const ripe = suspicions.filter(
+    (one) => hasSuspicionExpired(one, policy) && one.memberId !== kept?.memberId,
+  );
   const [learner] = learnersOf(seats.members);
   const free = ripe.filter(({ memberId }) => learner === undefined || memberId === learner.id);
   const due = free[free.findIndex(({ memberId }) => memberId === heldBack) + 1] ?? free[0];
@@ -85,13 +87,18 @@ export function keptMember(
   policy: MembershipPolicy,
   seats: Seats,
 ): KeptMember | null {
-  const gone = suspicions.filter((one) => one.ground === 'gone' && isRipe(one, policy));
+  const gone = suspicions.filter(
+    (one) => one.ground === 'gone' && hasSuspicionExpired(one, policy),
+  );
   const member = seats.members.find(({ id }) => id === gone[0]?.memberId);
-  const refusal = member ? refuseVainRemoval(member, gone.length, seats) : null;
+  const refusal = member ? refuseUselessRemoval(member, gone.length, seats) : null;
   return member && refusal ? { memberId: member.id, refusal } : null;
 }
 
-function isRipe({ ground, sinceMs, lastMs }: Suspicion, policy: MembershipPolicy): boolean {
+function hasSuspicionExpired(
+  { ground, sinceMs, lastMs }: Suspicion,
+  policy: MembershipPolicy,
+): boolean {
   const timeoutMs = ground === 'gone' ? policy.healthCheckTimeoutMs : policy.learnerTimeoutMs;
   return lastMs - sinceMs >= timeoutMs;
 }

@@ -83,7 +83,7 @@ function refuseNextLeader(to: Member, leader: Member, sight: Sight): SwitchoverR
   const status = sight.statuses[to.id];
   if (status?.leaderId !== leader.id) {
     return refused('unhealthy', {
-      sentence: `${name} ${ailmentOf(status, leader)}, and so cannot take over.`,
+      sentence: `${name} ${describeUnhealthyVoter(status, leader)}, and so cannot take over.`,
       remedy: 'Look at "e2d status", or leave --to out: then a healthy voter takes over.',
     });
   }
@@ -95,7 +95,7 @@ function refuseNextLeader(to: Member, leader: Member, sight: Sight): SwitchoverR
   });
 }
 
-function ailmentOf(status: MemberStatus | undefined, leader: Member): string {
+function describeUnhealthyVoter(status: MemberStatus | undefined, leader: Member): string {
   return status === undefined ? 'does not answer' : `does not follow ${memberName(leader)}`;
 }
 

@@ -1,5 +1,5 @@
 import type { MemberId } from '../facts.ts';
-import { isBeside } from '../quorum.ts';
+import { isNodeOfMember } from '../quorum.ts';
 import type { MemberReport, PeerReport } from '../status-report.ts';
 import { isLiving } from './signs-of-life.ts';
 
@@ -7,7 +7,7 @@ import { isLiving } from './signs-of-life.ts';
  * Finds the members that answer, but whose e2d is missing from gossip. They serve, but nothing
  * would restart them, replace them or renew their certificates.
  */
-export function untendedMembers({
+export function membersWithoutE2d({
   members,
   peers,
   etcd,
@@ -22,16 +22,16 @@ export function untendedMembers({
     (member) =>
       member.id !== etcd.memberId &&
       member.health === 'healthy' &&
-      !here.some((peer) => isBesideReported(peer, member)),
+      !here.some((peer) => isNodeOfReportedMember(peer, member)),
   );
 }
 
-/** Like `isBeside`, but for a member in a status report. */
-export function isBesideReported(
-  peer: Parameters<typeof isBeside>[0],
+/** Like `isNodeOfMember`, but for a member in a status report. */
+export function isNodeOfReportedMember(
+  peer: Parameters<typeof isNodeOfMember>[0],
   { peerUrl, clientUrl }: Pick<MemberReport, 'peerUrl' | 'clientUrl'>,
 ): boolean {
-  return isBeside(peer, {
+  return isNodeOfMember(peer, {
     peerUrls: [peerUrl],
     clientUrls: clientUrl === null ? [] : [clientUrl],
   });

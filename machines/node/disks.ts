@@ -42,7 +42,7 @@ export function recordError(_: SupervisorContext, fault: Fault): SupervisorUpdat
 }
 
 export function recordDiskCheck(context: SupervisorContext, survey: HostSurvey): SupervisorUpdate {
-  const condemned = stillCondemned(context, survey);
+  const condemned = rejectionIfDataUnchanged(context, survey);
   const data = dataSeen(context, survey, condemned);
   // This node never acknowledged a write, so the launch may be repeated (S18).
   const isUnused =
@@ -77,7 +77,7 @@ export function recordPlace(
  * Keeps etcd's verdict that the data is damaged for as long as the data is unchanged. Repaired or
  * replaced data is checked again.
  */
-function stillCondemned(
+function rejectionIfDataUnchanged(
   { condemned }: SupervisorContext,
   { stamp }: HostSurvey,
 ): SupervisorFacts['condemned'] {

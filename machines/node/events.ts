@@ -8,8 +8,8 @@ import type {
   Fault,
   Member,
   MembersObservation,
+  OperatorRestoreRequest,
   Peer,
-  RestoreOrder,
   Unheard,
 } from '../facts.ts';
 import type { GossipKeyReading } from '../gossip-key-facts.ts';
@@ -81,7 +81,7 @@ export type NodeEvent =
   /** The event loop of this process stalled (S17). */
   | { readonly type: 'loop.delayed'; readonly atMs: number; readonly delayMs: number }
   /** An operator requested a restore, and nothing known at that time forbade it. */
-  | { readonly type: 'operator.restore.requested'; readonly order: RestoreOrder }
+  | { readonly type: 'operator.restore.requested'; readonly order: OperatorRestoreRequest }
   /** The latest restore request has expired. */
   | { readonly type: 'operator.restore.lapsed' }
   /** SIGTERM or SIGINT. */

@@ -6,8 +6,8 @@ import type {
   EtcdLaunch,
   Fault,
   Identity,
+  OperatorRestoreRequest,
   Peer,
-  RestoreOrder,
   Unheard,
 } from '../facts.ts';
 import type { Decision, LifecyclePath } from '../lifecycle/decision.ts';
@@ -68,7 +68,7 @@ export interface SupervisorFacts {
   readonly decision: Decision | null;
   readonly path: LifecyclePath | null;
   /** The restore request that an operator made on this node. */
-  readonly order: RestoreOrder | null;
+  readonly order: OperatorRestoreRequest | null;
   /** The number of plans that this node has proposed since it started. It makes nonces unique. */
   readonly proposals: number;
   readonly launch: EtcdLaunch | null;

@@ -1,9 +1,9 @@
-import { ordersIn } from '../cluster-orders.ts';
+import { desiredStateIn } from '../cluster-orders.ts';
 import type { ClusterView, NodeContext } from '../context.ts';
 import type { ClusterRecord, Identity } from '../facts.ts';
 import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
 import type { Seeker } from '../lifecycle/choose-cluster.ts';
-import { isBoundToGoBack } from '../lifecycle/going-back.ts';
+import { isBoundByRollback } from '../lifecycle/going-back.ts';
 import { ownStatus } from '../member/status.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 
@@ -36,7 +36,7 @@ export function ofLineage(identity: Identity, record: ClusterRecord | null): Ide
     nodeId,
     name,
     peerUrl,
-    ...ordersIn({ ...record, requiredSize }),
+    ...desiredStateIn({ ...record, requiredSize }),
     memberId,
     clusterId,
     lineage,
@@ -82,7 +82,7 @@ export function settledIdentity(context: ClusterView): Identity {
     ...identity,
     memberId: status.memberId,
     clusterId: status.clusterId,
-    plan: isBoundToGoBack(identity) ? identity.plan : null,
+    plan: isBoundByRollback(identity) ? identity.plan : null,
   };
 }
 

@@ -1,7 +1,7 @@
 import type { ClusterAnswer, Identity, KnownCluster, Peer } from '../facts.ts';
 import { takeoverOf } from '../lifecycle/clean-shutdown.ts';
 import { rivalIn, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
-import { heardAnswer } from '../lifecycle/strangers.ts';
+import { applicableAnswer } from '../lifecycle/strangers.ts';
 import { fitsSize } from '../membership/size.ts';
 import { memberName } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
@@ -11,7 +11,7 @@ import type { SupervisorContext, SupervisorUpdate } from './context.ts';
  * Returns the other nodes' cluster, from its own answer or from gossip, or null. A cluster that
  * never had this node's configured size is ignored.
  */
-function clusterBeside({ answer, peers, identity }: SupervisorContext): KnownCluster | null {
+function neighbouringCluster({ answer, peers, identity }: SupervisorContext): KnownCluster | null {
   const { requiredSize } = identity;
   if (answer.kind === 'answers') {
     const { clusterId, members, record } = answer;
@@ -37,7 +37,7 @@ export function standsByAnother(context: SupervisorContext): boolean {
   const { memberId, plan, standsBy } = identity;
   const isListed = answer.kind !== 'answers' || answer.members.some(({ id }) => id === memberId);
   const isSpare = plan === null && data.kind === 'none' && (memberId === null || !isListed);
-  const clusterId = decision?.kind === 'wait' ? clusterBeside(context)?.clusterId : undefined;
+  const clusterId = decision?.kind === 'wait' ? neighbouringCluster(context)?.clusterId : undefined;
   return isSpare && clusterId !== undefined && clusterId !== standsBy?.clusterId;
 }
 
@@ -47,7 +47,7 @@ export function standsByAnother(context: SupervisorContext): boolean {
  */
 export function standByRequest(context: SupervisorContext): EffectInput<'writeIdentity'> {
   const { identity } = context;
-  const cluster = clusterBeside(context);
+  const cluster = neighbouringCluster(context);
   return {
     identity: cluster === null ? identity : { ...identity, standsBy: cluster },
     ...because('S2', `cluster ${cluster?.clusterId} is there, and may come back with its data`),
@@ -68,7 +68,7 @@ export function successorIsNew(context: SupervisorContext): boolean {
  */
 export function rivalIsNew(context: SupervisorContext): boolean {
   const { data, identity } = context;
-  const rival = data.kind === 'readable' ? rivalIn(context, heardAnswer(context)) : null;
+  const rival = data.kind === 'readable' ? rivalIn(context, applicableAnswer(context)) : null;
   return rival !== null && rival.clusterId !== identity.supersededBy?.clusterId;
 }
 
@@ -82,7 +82,7 @@ export function rivalIsNoLongerNew(context: SupervisorContext): boolean {
 export function successorRequest(context: SupervisorContext): EffectInput<'writeIdentity'> {
   const { identity, answer } = context;
   // This must match the guards that lead here.
-  const successor = successorIn(context, answer) ?? rivalIn(context, heardAnswer(context));
+  const successor = successorIn(context, answer) ?? rivalIn(context, applicableAnswer(context));
   return {
     identity: successor === null ? identity : { ...identity, supersededBy: successor },
     ...because('S15', `cluster ${successor?.clusterId} took the place of ours, and may be back`),

@@ -6,7 +6,7 @@ import { memberAt } from '../quorum.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import { anyData } from './facts.ts';
 import { ofLineage } from './identities.ts';
-import { knowing } from './peers.ts';
+import { withClusterFacts } from './peers.ts';
 
 /**
  * Records the identity that was written to disk. A nonce is used up as soon as a plan that contains
@@ -17,7 +17,7 @@ export function recordIdentity(context: SupervisorContext, identity: Identity): 
   const isNewPlan = before.plan === null && identity.plan?.plan.coordinator === identity.nodeId;
   const isCalledOff = context.order?.kind === 'callOff' && identity.plan === null;
   return {
-    ...knowing(context, { identity }),
+    ...withClusterFacts(context, { identity }),
     proposals: isNewPlan ? proposals + 1 : proposals,
     ...(isCalledOff && { order: null }),
   };

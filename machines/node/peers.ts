@@ -1,7 +1,7 @@
 import type { NodeContext } from '../context.ts';
 import type { ClusterAnswer, Peer, Unheard } from '../facts.ts';
 import type { GossipKeyReading } from '../gossip-key-facts.ts';
-import { withLaterOrders } from '../lifecycle/cluster-record.ts';
+import { withNewerDesiredState } from '../lifecycle/cluster-record.ts';
 import { lostMemberOf } from '../lifecycle/lifecycle-facts.ts';
 import { belongingOf, isStranger } from '../lifecycle/strangers.ts';
 import { type Message, message } from '../messages.ts';
@@ -30,7 +30,7 @@ export function recordPeers(
 }
 
 /** Applies new facts about this node's cluster, and sorts nodes into peers and strangers again. */
-export function knowing(
+export function withClusterFacts(
   context: SupervisorContext,
   news: Partial<Pick<NodeContext, 'identity' | 'answer'>>,
 ): SupervisorUpdate {
@@ -43,7 +43,7 @@ export function knowing(
 }
 
 export function recordAnswer(context: SupervisorContext, answer: ClusterAnswer): SupervisorUpdate {
-  return knowing(context, { answer, ...recordDesiredState(context, answer) });
+  return withClusterFacts(context, { answer, ...recordDesiredState(context, answer) });
 }
 
 export function forgetAnswer(_: SupervisorContext): SupervisorUpdate {
@@ -57,7 +57,7 @@ export function recordDesiredState(
 ): SupervisorUpdate {
   const { identity: known } = context;
   if (answer.kind !== 'answers' || answer.clusterId !== known.clusterId) return {};
-  const identity = withLaterOrders(known, answer.record);
+  const identity = withNewerDesiredState(known, answer.record);
   return identity === known ? {} : { identity, send: [message('settings.requested')] };
 }
 

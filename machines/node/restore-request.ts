@@ -1,11 +1,14 @@
-import type { Fault, RestoreOrder } from '../facts.ts';
+import type { Fault, OperatorRestoreRequest } from '../facts.ts';
 import { message } from '../messages.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import { anyData } from './facts.ts';
 import { beforeLaunch, identityOfPlan } from './identities.ts';
 
 /** A node cancels its own rollback by dropping the request. It then releases the plan. */
-export function acceptRequest(context: SupervisorContext, order: RestoreOrder): SupervisorUpdate {
+export function acceptRequest(
+  context: SupervisorContext,
+  order: OperatorRestoreRequest,
+): SupervisorUpdate {
   const accepted = message('restoreRequest.accepted');
   if (order.kind === 'callOff' && context.order?.kind === 'goBack') {
     const withdrawn = message('restoreRequest.withdrawn', context.order);

@@ -5,7 +5,7 @@ import { believed } from '../lifecycle/going-back.ts';
 import { initialClusterOf, type PlanStep, planStep } from '../lifecycle/plan.ts';
 import { message } from '../messages.ts';
 import { formerMembersIn, ofLineage } from '../node/identities.ts';
-import { settingsAnew } from '../rolling-restart/next-settings.ts';
+import { settingsAfterRestore } from '../rolling-restart/next-settings.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 
 /** The facts shared by the two paths that agree on a plan with the other nodes. */
@@ -106,7 +106,7 @@ function asNew(context: PlanContext, { snapshot }: BootstrapPlan): Identity {
     ...ofLineage(identity, null),
     memberId: null,
     clusterId: null,
-    ...settingsAnew(identity.settings ?? storeOrigin?.settings, snapshot.copy),
+    ...settingsAfterRestore(identity.settings ?? storeOrigin?.settings, snapshot.copy),
     ...(ancestors.length === 0 ? {} : { ancestors }),
     ...formerMembersIn(context),
   };

@@ -3,7 +3,7 @@ import { checkDefragmentationSpace, type NodeDisk } from '../defrag/disk-space.t
 import type { ClusterEvidence } from '../membership/evidence.ts';
 import { refuseDefragmentation } from '../membership/refuse-hazard.ts';
 import { refusePaused } from '../membership/refuse-paused.ts';
-import { refuseSecondAway } from '../membership/refuse-restart.ts';
+import { refuseSecondUnavailable } from '../membership/refuse-restart.ts';
 import type { Refusal } from '../rules.ts';
 import { blocker, blockersIn, type Finding } from './finding.ts';
 import { checkQuorumMargin } from './quorum-margin.ts';
@@ -17,7 +17,7 @@ export function refuseDefragmentationNow(evidence: ClusterEvidence): Refusal | n
     sentence: 'the database is full, and e2d frees space in it first',
   };
   const refusal =
-    refusePaused(evidence) ?? refuseSecondAway(evidence) ?? refuseDefragmentation(evidence);
+    refusePaused(evidence) ?? refuseSecondUnavailable(evidence) ?? refuseDefragmentation(evidence);
   return refusal ?? (evidence.isLocked ? null : whileFull);
 }
 

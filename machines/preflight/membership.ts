@@ -1,6 +1,6 @@
 import type { Member, MembersObservation } from '../facts.ts';
 import { whyNoAddition } from '../membership/refuse-hazard.ts';
-import { healthyVoters, isEverybodys, memberName, votersOf } from '../quorum.ts';
+import { healthyVoters, isLoopbackPeerUrl, memberName, votersOf } from '../quorum.ts';
 import { blocker, type Finding, warning } from './finding.ts';
 
 type Sight = Pick<MembersObservation, 'members' | 'statuses'>;
@@ -18,7 +18,7 @@ export function checkResize(size: number, sight: Sight): readonly Finding[] {
   if (hazard !== null) {
     return [blocker(`The cluster cannot grow: ${hazard}.`, 'Then run this command again.')];
   }
-  const local = members.find(({ peerUrls }) => peerUrls.every(isEverybodys));
+  const local = members.find(({ peerUrls }) => peerUrls.every(isLoopbackPeerUrl));
   if (local === undefined) return [];
   return [
     warning(

@@ -1,7 +1,7 @@
-import type { RestoreOrder } from '../facts.ts';
-import { isBesideReported } from '../membership/untended.ts';
+import type { OperatorRestoreRequest } from '../facts.ts';
+import { isNodeOfReportedMember } from '../membership/untended.ts';
 import type { StatusReport } from '../status-report.ts';
-import { misfitOnData, stepBetween } from '../versions/fit.ts';
+import { stepBetween, versionConflictWithData } from '../versions/fit.ts';
 import { checkDiskSpace } from './disk-space.ts';
 import { blocker, type Finding, warning } from './finding.ts';
 
@@ -45,7 +45,7 @@ export function checkRestore(
  */
 export function checkPeerDisks(
   { neededBytes }: RestoreSource,
-  kind: RestoreOrder['kind'],
+  kind: OperatorRestoreRequest['kind'],
   { members, peers }: Pick<StatusReport, 'members' | 'peers'>,
 ): readonly Finding[] {
   const joinsLater = kind === 'rebuild';
@@ -54,7 +54,7 @@ export function checkPeerDisks(
     : { bytes: neededBytes, operation: 'the restore' };
   return peers
     .filter(({ liveness }) => liveness === 'alive')
-    .filter((peer) => members.some((member) => isBesideReported(peer, member)))
+    .filter((peer) => members.some((member) => isNodeOfReportedMember(peer, member)))
     .flatMap(({ name, diskFreeBytes }) =>
       diskFreeBytes === undefined
         ? []
@@ -78,7 +78,7 @@ function checkVersion(
     ];
   }
   // A restore writes a new WAL and member list, and may be the only way to get the data back.
-  if (misfitOnData(installed, written) === null) return [];
+  if (versionConflictWithData(installed, written) === null) return [];
   return [
     warning(
       `${name} was written by etcd ${written}. A direct upgrade to etcd ${installed} is unsupported or has a known bug.`,

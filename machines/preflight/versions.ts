@@ -1,6 +1,6 @@
-import type { ClusterOrders, EtcdSettings } from '../cluster-orders.ts';
-import { hasDowngrade, minorOf, misfitOnData, versionOfData } from '../versions/fit.ts';
-import { knownAgainst, notesOn } from '../versions/known.ts';
+import type { ClusterDesiredState, EtcdSettings } from '../cluster-orders.ts';
+import { hasDowngrade, minorOf, versionConflictWithData, versionOfData } from '../versions/fit.ts';
+import { knownProblemsOf, notesOn } from '../versions/known.ts';
 import { blocker, type Finding, warning } from './finding.ts';
 
 /** One launch of etcd: the cluster-wide flags, and the version if the cluster has set one. */
@@ -10,7 +10,7 @@ export type LaunchStep = Pick<EtcdSettings, 'flags' | 'version'>;
 export function launchSteps({
   settings = { flags: {} },
   wantedSettings = settings,
-}: Pick<ClusterOrders, 'settings' | 'wantedSettings'>): readonly LaunchStep[] {
+}: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'>): readonly LaunchStep[] {
   const { via = [], flags, version } = wantedSettings;
   const ahead = via.slice(via.indexOf(settings.version ?? '') + 1);
   return [
@@ -31,7 +31,7 @@ export interface DataVersions {
 /** S23: blocks a version that cannot use the member's data, before the running etcd is stopped. */
 export function checkDataVersion(version: string, data: DataVersions): readonly Finding[] {
   if (data.mayDowngrade && hasDowngrade(data.ran, version)) return [];
-  const misfit = misfitOnData(version, versionOfData(version, data) ?? data.ran);
+  const misfit = versionConflictWithData(version, versionOfData(version, data) ?? data.ran);
   if (misfit === null) return [];
   return [
     blocker(
@@ -46,7 +46,7 @@ export function checkHazards(version: string): readonly Finding[] {
   const notes = notesOn(version).map(({ sentence, remedy }) =>
     warning(`With etcd ${version}, ${sentence}.`, `To avoid this, ${remedy}.`),
   );
-  const [first, ...others] = knownAgainst(version);
+  const [first, ...others] = knownProblemsOf(version);
   if (first === undefined) return notes;
   const count = others.length === 0 ? 'a known problem' : `${others.length + 1} known problems`;
   return [

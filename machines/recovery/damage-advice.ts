@@ -1,7 +1,7 @@
 import type { StoreFact } from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, PeerLog } from '../facts.ts';
-import { inSeries } from '../in-series.ts';
+import { joinWithAnd } from '../in-series.ts';
 import { lineageOfNode } from '../lifecycle/ancestry.ts';
 import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
@@ -224,5 +224,5 @@ function recoverOn(
 }
 
 function namesOf(nodes: readonly Pick<Node, 'name'>[]): string {
-  return inSeries(nodes.map(({ name }) => name).sort());
+  return joinWithAnd(nodes.map(({ name }) => name).sort());
 }

@@ -123,7 +123,7 @@ export function rankSources(remains: Remains): RankedSources {
   const history = largest(own.map(({ ordinal }) => ordinal));
   const judged = all.map((source) => ({
     source,
-    unfit: unfitness(source, { ...remains, stored }) ?? leftHistory(source, history),
+    unfit: whySourceIsUnusable(source, { ...remains, stored }) ?? leftHistory(source, history),
   }));
   const fit = judged.filter(({ unfit }) => unfit === null);
   const [first] = mostCompleteFirst(fit);
@@ -136,7 +136,7 @@ export function rankSources(remains: Remains): RankedSources {
     return { source, revision: revisionOf(source), unfit, lost };
   });
   const ranked = mostCompleteFirst(known.filter(({ unfit }) => unfit === null));
-  const unfathomed = survivors.filter((one) => isUnfathomed(one, remains.clusterId));
+  const unfathomed = survivors.filter((one) => hasUnknownRevision(one, remains.clusterId));
   return {
     sources: [...ranked, ...known.filter(({ unfit }) => unfit !== null)],
     best: unfathomed.length === 0 ? (ranked[0] ?? null) : null,
@@ -182,11 +182,11 @@ function lineageOfSnapshots({ lineage, parentLineage, ...remains }: Remains): st
   const { survivors, snapshots, clusterId } = remains;
   const isLeft =
     snapshots.some((one) => one.lineage === lineage) ||
-    survivors.some((one) => flawOfData(one, clusterId) === null);
+    survivors.some((one) => survivorDataProblem(one, clusterId) === null);
   return isLeft ? lineage : (parentLineage ?? lineage);
 }
 
-function isUnfathomed(survivor: Survivor, clusterId: string | null): boolean {
+function hasUnknownRevision(survivor: Survivor, clusterId: string | null): boolean {
   const { status, hasData, damage } = survivor;
   const of = status === null ? survivor.clusterId : status.clusterId;
   const isOurs = of === null || clusterId === null || of === clusterId;
@@ -194,7 +194,7 @@ function isUnfathomed(survivor: Survivor, clusterId: string | null): boolean {
   return hasData && isOurs && !isChecked && (status?.revision ?? null) === null;
 }
 
-function flawOfData(
+function survivorDataProblem(
   { status, problem, damage }: Survivor,
   clusterId: string | null,
 ): string | null {
@@ -208,11 +208,11 @@ function flawOfData(
   return status.isLearner ? 'it is a learner, and may have only a part of the data' : null;
 }
 
-function unfitness(
+function whySourceIsUnusable(
   source: Source,
   { clusterId, stored: lineage }: Remains & { readonly stored: string },
 ): string | null {
-  if (source.kind === 'survivor') return flawOfData(source.survivor, clusterId);
+  if (source.kind === 'survivor') return survivorDataProblem(source.survivor, clusterId);
   const { snapshot } = source;
   if (snapshot.obstacle !== null) return snapshot.obstacle;
   if (snapshot.revision === null) return 'its revision and lineage are not known beforehand';
@@ -264,18 +264,18 @@ function byCompleteness(rank: (source: Source) => readonly number[]) {
 }
 
 function rankOf(source: Source): readonly number[] {
-  return [revisionOf(source) ?? 0, nearness(source), ...logOf(source)];
+  return [revisionOf(source) ?? 0, sourcePreference(source), ...logOf(source)];
 }
 
 function rankOfLog(source: Source): readonly number[] {
-  return [...logOf(source), nearness(source)];
+  return [...logOf(source), sourcePreference(source)];
 }
 
 /**
  * Breaks ties between sources. Local data comes first, then another node's data, then a snapshot.
  * Data from a damaged disk comes last, because no checksum covers its keys.
  */
-function nearness(source: Source): number {
+function sourcePreference(source: Source): number {
   if (source.kind === 'snapshot') return 0;
   return (source.survivor.isOwn ? 2 : 1) - (isSalvaged(source) ? 3 : 0);
 }

@@ -1,6 +1,6 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, Successor } from '../facts.ts';
-import { comesOf, comesOfAny, descentOf } from '../lifecycle/ancestry.ts';
+import { descendsFrom, descendsFromAny, descentOf } from '../lifecycle/ancestry.ts';
 
 export interface KnownHere {
   readonly identity: Identity;
@@ -23,7 +23,7 @@ export function successorKnown({ identity, data, peers }: KnownHere): Successor 
   }
   const heir = alive
     .filter(({ clusterId }) => clusterId !== null && clusterId !== identity.clusterId)
-    .find((peer) => comesOf(peer, own) && !comesOfAny(peer, identity.withstood ?? []));
+    .find((peer) => descendsFrom(peer, own) && !descendsFromAny(peer, identity.withstood ?? []));
   if (!heir?.clusterId) return identity.supersededBy ?? null;
   return { clusterId: heir.clusterId, lineage: heir.lineage };
 }

@@ -6,7 +6,7 @@ import { proposesToReplace } from '../lifecycle/going-back.ts';
  * After this many failures, the other nodes need not wait for this one. A brief outage of the
  * backup store or one exit of etcd is no reason to drop a request.
  */
-const attemptsToGoBack = 5;
+const maxRollbackAttempts = 5;
 
 /** Finds the peer that announces a rollback which this node has not agreed to. */
 export function claimantOf({
@@ -19,7 +19,7 @@ export function claimantOf({
 
 /** This node was asked to roll back with its cluster, and has failed repeatedly. */
 export function cannotGoBack(context: NodeContext): boolean {
-  return context.failedRestores >= attemptsToGoBack && claimantOf(context) !== undefined;
+  return context.failedRestores >= maxRollbackAttempts && claimantOf(context) !== undefined;
 }
 
 /** Returns the nodes in this node's rollback plan that report that they cannot take part. */

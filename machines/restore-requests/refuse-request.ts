@@ -1,13 +1,13 @@
 import { isOwnData } from '../backup/snapshot-id.ts';
 import { clusterView, type NodeContext } from '../context.ts';
 import { writesAreRefused } from '../defrag/quota.ts';
-import type { Peer, RestoreOrder } from '../facts.ts';
+import type { OperatorRestoreRequest, Peer } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
 import { logFor } from '../member/own-log.ts';
 import { isSettled, ownStatus, quorumIsHeld } from '../member/status.ts';
 import { seatsOf } from '../membership/size.ts';
 import { lineageHere } from '../node/identities.ts';
-import { isBeside, memberName, runsWithQuorum, votersOf } from '../quorum.ts';
+import { isNodeOfMember, memberName, runsWithQuorum, votersOf } from '../quorum.ts';
 import { checkOf, salvageOf } from '../recovery/survivor.ts';
 
 /** The facts that decide whether this node accepts a restore request. */
@@ -34,16 +34,21 @@ export function mayPassAfterStart(refusal: string): boolean {
 }
 
 /** Returns why an operator's request cannot be carried out now, or null if it can. */
-export function refuseOrder(context: RequestView, order: RestoreOrder): string | null {
-  if (order.kind === 'callOff') return refuseCallingOff(context, order);
+export function refuseRestoreRequest(
+  context: RequestView,
+  order: OperatorRestoreRequest,
+): string | null {
+  if (order.kind === 'callOff') return refuseCancellation(context, order);
   const { plan, lineage } = context.identity;
-  const cameTrue = order.kind === 'rebuild' && lineage === null && lineageHere(context) !== null;
-  if (plan !== null && !cameTrue) return `this node is bound by plan ${plan.plan.id} already`;
+  const awaitObservedEffect =
+    order.kind === 'rebuild' && lineage === null && lineageHere(context) !== null;
+  if (plan !== null && !awaitObservedEffect)
+    return `this node is bound by plan ${plan.plan.id} already`;
   switch (order.kind) {
     case 'approve':
       return refuseApproval(context, order);
     case 'goBack':
-      return refuseGoingBack(context, order);
+      return refuseRollback(context, order);
     case 'rebuild':
       return refuseRebuilding(context, order);
   }
@@ -53,7 +58,7 @@ export function refuseOrder(context: RequestView, order: RestoreOrder): string |
  * Only the coordinator can have committed, so a cancellation must go to it while it is alive.
  * Before the commit, it can cancel its own request.
  */
-function refuseCallingOff(context: RequestView, order: RestoreOrder): string | null {
+function refuseCancellation(context: RequestView, order: OperatorRestoreRequest): string | null {
   const { identity, peers } = context;
   if (order.lineage !== identity.lineage) return refuseLineage(context, order);
   const pinned = identity.plan;
@@ -82,7 +87,7 @@ function refuseCallingOff(context: RequestView, order: RestoreOrder): string | n
 
 function refuseApproval(
   { data, store, storeSentence, settings, decision }: RequestView,
-  order: RestoreOrder,
+  order: OperatorRestoreRequest,
 ): string | null {
   if (data.kind === 'unknown') return `this node may have data (S1): ${data.problem}`;
   if (data.kind === 'unreadable')
@@ -103,7 +108,7 @@ function refuseApproval(
   return `the store holds no snapshot that could be restored (${storeSentence ?? store})`;
 }
 
-function refuseGoingBack(context: RequestView, order: RestoreOrder): string | null {
+function refuseRollback(context: RequestView, order: OperatorRestoreRequest): string | null {
   const { identity, peers } = context;
   const unnamed = refuseLineage(context, order);
   if (unnamed !== null) return unnamed;
@@ -129,7 +134,7 @@ function refuseGoingBack(context: RequestView, order: RestoreOrder): string | nu
   }
   const away = (context.observation?.members ?? [])
     .filter(({ id }) => id !== identity.memberId)
-    .filter((member) => !mates.some((mate) => isBeside(mate, member)))
+    .filter((member) => !mates.some((mate) => isNodeOfMember(mate, member)))
     .map(memberName);
   const missing = away.length === 0 ? '' : ` (missing: ${away.join(', ')})`;
   return `${present} of ${requiredSize} nodes run${missing}: ${allMustRun}`;
@@ -147,7 +152,7 @@ function refuseCopying(context: RequestView, mates: readonly Peer[]): string | n
     : `the e2d on ${unable.join(', ')} is too old to go on with copied keys: upgrade it first`;
 }
 
-function refuseRebuilding(context: RequestView, order: RestoreOrder): string | null {
+function refuseRebuilding(context: RequestView, order: OperatorRestoreRequest): string | null {
   const unnamed = refuseLineage(context, order);
   if (unnamed !== null) return unnamed;
   if (quorumIsHeld(context)) {
@@ -161,7 +166,10 @@ function refuseRebuilding(context: RequestView, order: RestoreOrder): string | n
 }
 
 /** An operator can only discard writes of this node that they were shown (S15). */
-function refuseUnseenWrites(context: RequestView, { ownRevision }: RestoreOrder): string | null {
+function refuseUnseenWrites(
+  context: RequestView,
+  { ownRevision }: OperatorRestoreRequest,
+): string | null {
   if (ownRevision === undefined || context.data.kind === 'none') return null;
   const revision = recoverableRevision(context);
   if (revision === undefined) {
@@ -186,7 +194,7 @@ function recoverableRevision(context: RequestView): number | undefined {
   return check === undefined ? undefined : (salvageOf(check)?.revision ?? 0);
 }
 
-function refuseLineage(context: RequestView, { lineage }: RestoreOrder): string | null {
+function refuseLineage(context: RequestView, { lineage }: OperatorRestoreRequest): string | null {
   const here = lineageHere(context);
   if (here === null) return 'this node belongs to no cluster yet';
   if (here === lineage) return null;
@@ -200,14 +208,17 @@ export function recoversFromOwnData({ path, order, identity }: NodeContext): boo
   return isOwnData(identity.plan?.plan.snapshot?.id ?? identity.parent?.snapshotId ?? '');
 }
 
-export function requestIsAllowed(context: RequestView, order: RestoreOrder): boolean {
-  return refuseOrder(context, order) === null;
+export function requestIsAllowed(context: RequestView, order: OperatorRestoreRequest): boolean {
+  return refuseRestoreRequest(context, order) === null;
 }
 
-export function cancellationIsAllowed(context: RequestView, order: RestoreOrder): boolean {
+export function cancellationIsAllowed(
+  context: RequestView,
+  order: OperatorRestoreRequest,
+): boolean {
   return order.kind === 'callOff' && requestIsAllowed(context, order);
 }
 
-export function approvalIsAllowed(context: RequestView, order: RestoreOrder): boolean {
+export function approvalIsAllowed(context: RequestView, order: OperatorRestoreRequest): boolean {
   return order.kind === 'approve' && requestIsAllowed(context, order);
 }

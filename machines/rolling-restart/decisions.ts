@@ -3,7 +3,7 @@ import { isSettled, quorumIsHeld } from '../member/status.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import type { RestartContext } from './context.ts';
 import type { TurnOutcome } from './effects.ts';
-import { settingsOrdered } from './next-settings.ts';
+import { lastRequestedSettings } from './next-settings.ts';
 import {
   allRunAsRequested,
   noneRunsAsRequested,
@@ -86,7 +86,7 @@ export function newVersionHasServed(context: RestartContext): boolean {
 
 /** All members run exactly the requested version, so none is waiting for the restart lock. */
 export function noMemberIsNext(context: RestartContext): boolean {
-  const { version } = settingsOrdered(context.identity);
+  const { version } = lastRequestedSettings(context.identity);
   return allRunAsRequested(context) && requestedVersion(context) === version;
 }
 

@@ -1,4 +1,4 @@
-import type { ClusterOrders } from '../cluster-orders.ts';
+import type { ClusterDesiredState } from '../cluster-orders.ts';
 
 /** Requested settings that failed on this node, so that it returned to the previous ones (S27). */
 export interface FailedSettings {
@@ -30,7 +30,7 @@ export function withFullStop(text: string): string {
 export function withdrawalAdvice({
   settings = { flags: {} },
   wantedSettings = settings,
-}: Pick<ClusterOrders, 'settings' | 'wantedSettings'>): string {
+}: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'>): string {
   const names = Object.keys({ ...settings.flags, ...wantedSettings.flags });
   const flags = names
     .filter((name) => settings.flags[name] !== wantedSettings.flags[name])

@@ -1,4 +1,4 @@
-import type { ClusterOrders, EtcdSettings } from '../cluster-orders.ts';
+import type { ClusterDesiredState, EtcdSettings } from '../cluster-orders.ts';
 import { digestOf } from '../digest.ts';
 import type { VersionCopy } from '../version-copy.ts';
 
@@ -16,7 +16,7 @@ const timeouts = { 'heartbeat-interval': 100, 'election-timeout': 1_000 } as con
 export function nextSettings({
   settings = none,
   wantedSettings,
-}: Pick<ClusterOrders, 'settings' | 'wantedSettings'>): EtcdSettings {
+}: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'>): EtcdSettings {
   if (wantedSettings === undefined) return settings;
   const { via = [], ...wanted } = wantedSettings;
   const [stop] = via.slice(via.indexOf(settings.version ?? '') + 1);
@@ -38,10 +38,10 @@ export function nextSettings({
 }
 
 /** Returns the most recently requested settings, whether or not every member has them yet. */
-export function settingsOrdered({
+export function lastRequestedSettings({
   settings = none,
   wantedSettings = settings,
-}: Pick<ClusterOrders, 'settings' | 'wantedSettings'>): EtcdSettings {
+}: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'>): EtcdSettings {
   return wantedSettings;
 }
 
@@ -50,10 +50,10 @@ export function settingsOrdered({
  * etcd version may have changed and reject them. etcd then runs without them. A cluster that was
  * restored for a specific etcd version starts with that version.
  */
-export function settingsAnew(
+export function settingsAfterRestore(
   before: Pick<EtcdSettings, 'flags'> | undefined,
   { etcdVersion: version }: Partial<VersionCopy> = {},
-): Pick<ClusterOrders, 'settings' | 'wantedSettings'> {
+): Pick<ClusterDesiredState, 'settings' | 'wantedSettings'> {
   const { flags = {} } = before ?? {};
   const own = version === undefined ? {} : { version };
   return {
@@ -69,8 +69,8 @@ export function timeoutsIn({ flags }: EtcdSettings) {
 }
 
 /** Returns the etcd versions that a member may have been asked to run, the previous one first. */
-export function versionsOrdered(
-  orders: Pick<ClusterOrders, 'settings' | 'wantedSettings'> | null,
+export function requestedVersions(
+  orders: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'> | null,
 ): readonly string[] {
   const { settings = none } = orders ?? {};
   const { version } = nextSettings(orders ?? {});

@@ -2,9 +2,9 @@ import type { EtcdSettings } from '../cluster-orders.ts';
 import type { ClusterView, NodeContext } from '../context.ts';
 import type { EtcdLaunch, Member, Peer } from '../facts.ts';
 import { ownStatus } from '../member/status.ts';
-import { healthyVoters, isBeside, memberName } from '../quorum.ts';
+import { healthyVoters, isNodeOfMember, memberName } from '../quorum.ts';
 import type { RestartReport } from '../status-report.ts';
-import { hasDowngrade, minorOf, misfitOfMember } from '../versions/fit.ts';
+import { hasDowngrade, minorOf, versionConflictOfMember } from '../versions/fit.ts';
 import type { SettingsView } from './context.ts';
 import { describeFallback, type Fallback, withdrawalAdvice, withFullStop } from './fallback.ts';
 import { markOf, nextSettings, unmarked } from './next-settings.ts';
@@ -130,7 +130,7 @@ function cannotRun({ version }: EtcdSettings, context: SettingsView): boolean {
   const { members = [], statuses = {} } = context.observation ?? {};
   const versions = Object.values(statuses).map((one) => one.version);
   const all = versions.length < members.length ? [running] : versions;
-  return misfitOfMember(version, running, all) !== null;
+  return versionConflictOfMember(version, running, all) !== null;
 }
 
 /** Returns the etcd version that is requested for all members, or null. */
@@ -200,7 +200,7 @@ function withoutBinary(members: readonly Member[], context: SettingsView): reado
     .filter((member) => isManaged(member, context))
     .filter((member) => {
       if (member.id === context.identity.memberId) return etcdIsMissing(context);
-      const peer = context.peers.find((one) => isBeside(one, member));
+      const peer = context.peers.find((one) => isNodeOfMember(one, member));
       return peer?.etcdFetched !== version && lacksBinary(peer?.etcdVersion, context);
     });
 }
@@ -214,7 +214,7 @@ export function noneRunsAsRequested(context: SettingsView): boolean {
 function isManaged(member: Member, { identity, peers }: ClusterView): boolean {
   return (
     member.id === identity.memberId ||
-    peers.some((peer) => peer.liveness === 'alive' && isBeside(peer, member))
+    peers.some((peer) => peer.liveness === 'alive' && isNodeOfMember(peer, member))
   );
 }
 
@@ -224,7 +224,7 @@ function isRefusedBy(member: Member, context: SettingsView): boolean {
   if (member.id === identity.memberId) {
     return (ownFallback(context) ?? ownBlocker(context)) !== null;
   }
-  const told = peers.find((peer) => isBeside(peer, member))?.refusedSettings;
+  const told = peers.find((peer) => isNodeOfMember(peer, member))?.refusedSettings;
   return told === markOf(nextSettings(identity), member.id);
 }
 
@@ -234,7 +234,9 @@ function runsAsRequested(
   { identity, startedWith, peers }: ClusterView<'startedWith'>,
 ): boolean {
   const isOwn = member.id === identity.memberId;
-  const told = isOwn ? startedWith : peers.find((peer) => isBeside(peer, member))?.settingsMark;
+  const told = isOwn
+    ? startedWith
+    : peers.find((peer) => isNodeOfMember(peer, member))?.settingsMark;
   return told === markOf(nextSettings(identity), member.id);
 }
 
@@ -278,7 +280,7 @@ function fallbackMessages(context: SettingsView): readonly string[] {
   const others = (observation?.members ?? [])
     .filter((member) => member.id !== identity.memberId && isRefusedBy(member, context))
     .map((member) => {
-      const told = peers.find((peer) => isBeside(peer, member))?.fallback;
+      const told = peers.find((peer) => isNodeOfMember(peer, member))?.fallback;
       return `${memberName(member)} ${told ?? 'fell back: run "e2d status" there for the cause'}`;
     });
   // Until the previous binary answers or fails, it is not known whether the fallback works.

@@ -13,7 +13,7 @@ export function refuseQuota(quota: string, databaseBytes: number): string | null
 }
 
 /** Flags whose value is specific to one machine. */
-const ofOneMachine = ['listen-metrics-urls', 'host-whitelist', 'cors'];
+const perMachineFlags = ['listen-metrics-urls', 'host-whitelist', 'cors'];
 
 /** The minimum values that e2d needs. Below them, no later request could be written or received. */
 const least: EtcdSettings['flags'] = {
@@ -27,7 +27,7 @@ const least: EtcdSettings['flags'] = {
  * itself can tell whether it knows a flag.
  */
 export function refuseSettings(flags: EtcdSettings['flags']): string | null {
-  const own = ofOneMachine.find((flag) => flag in flags);
+  const own = perMachineFlags.find((flag) => flag in flags);
   if (own !== undefined) {
     return `etcd's --${own} differs from machine to machine; use --etcd-extra-args there`;
   }

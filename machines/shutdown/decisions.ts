@@ -5,7 +5,7 @@ import type { HostSurvey } from '../disk-facts.ts';
 import type { NodeEffects, NodeObservers } from '../effects.ts';
 import type { Peer } from '../facts.ts';
 import { etcdIsNotRunning, firstLaunchNeverServed, isSettled } from '../member/status.ts';
-import { healthyVoters, isBeside, quorumOf, votersOf } from '../quorum.ts';
+import { healthyVoters, isNodeOfMember, quorumOf, votersOf } from '../quorum.ts';
 import { type ContextOf, defineContext } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 
@@ -37,7 +37,7 @@ export function stopEndsQuorum(context: ClusterView): boolean {
   const { members, statuses } = observation ?? { members: [], statuses: {} };
   const leaving = [settings, ...peers.filter(({ status }) => status === 'stopping')];
   const staying = healthyVoters(members, statuses).filter(
-    (member) => !leaving.some((node) => isBeside(node, member)),
+    (member) => !leaving.some((node) => isNodeOfMember(node, member)),
   );
   return staying.length < quorumOf(votersOf(members).length);
 }

@@ -1,10 +1,10 @@
 import type { FormerMember } from '../facts.ts';
-import type { Through } from '../membership/effects.ts';
+import type { ClusterEndpoints } from '../membership/effects.ts';
 import { effect, observer } from '../runtime/declare.ts';
 import type { Reason } from '../runtime/reason.ts';
 
 export const shutdownActors = {
-  reportStop: effect<Through & { readonly lineage: string }, { readonly isDown: boolean }>(
+  reportStop: effect<ClusterEndpoints & { readonly lineage: string }, { readonly isDown: boolean }>(
     'Stores a report that this member has stopped, and checks whether others serve.',
   ),
   recordShutdown: effect<

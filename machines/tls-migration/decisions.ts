@@ -4,7 +4,7 @@ import { changeRequest } from '../membership/change-inputs.ts';
 import { noFailedChanges } from '../membership/change-results.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
-import { isListedOtherwise, listingOf, type TlsListing } from './listing.ts';
+import { isListedWithOtherSchemes, listingOf, type TlsListing } from './listing.ts';
 
 export const migrationContext = defineContext({
   publishes: { tlsListing: null },
@@ -41,7 +41,7 @@ export function listingIsNew(context: MigrationContext): boolean {
 export function schemesAreOutdated(context: MigrationContext): boolean {
   const own = ownMember(context);
   if (own === undefined || own.learner || context.outdatedFlags !== null) return false;
-  return quorumIsHeld(context) && isListedOtherwise(own, ownPeerUrls(context));
+  return quorumIsHeld(context) && isListedWithOtherSchemes(own, ownPeerUrls(context));
 }
 
 export function listingRequest(context: MigrationContext): EffectInput<'rememberListing'> {

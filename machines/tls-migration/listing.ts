@@ -1,6 +1,6 @@
 import type { Member } from '../facts.ts';
 import { isSameAddress } from '../quorum.ts';
-import { type MemberProgress, progressOf, progressSentence } from './progress.ts';
+import { type MemberProgress, progressOf, tlsProgressMessage } from './progress.ts';
 
 /**
  * The state of the TLS migration, as the member list last showed it. A starting node cannot ask its
@@ -25,7 +25,7 @@ export function listingOf(
   wanted: readonly string[],
 ): TlsListing | null {
   const isAskedFor = wanted.length > 1;
-  if (!isAskedFor && progressSentence(members.map(progressOf)) === null) return null;
+  if (!isAskedFor && tlsProgressMessage(members.map(progressOf)) === null) return null;
   return {
     ownPeerUrls: own.peerUrls.filter((url) => wanted.includes(url)),
     others: members
@@ -37,7 +37,7 @@ export function listingOf(
 /**
  * Tells whether a member is listed at its own address, but with other schemes than it should be.
  */
-export function isListedOtherwise(
+export function isListedWithOtherSchemes(
   { peerUrls }: Pick<Member, 'peerUrls'>,
   wanted: readonly string[],
 ): boolean {

@@ -40,7 +40,7 @@ const words: Readonly<Record<TlsProgress, string>> = {
 };
 
 /** Describes the progress of the TLS migration and its next step. Null if none is in progress. */
-export function progressSentence(members: readonly MemberProgress[]): string | null {
+export function tlsProgressMessage(members: readonly MemberProgress[]): string | null {
   const found = steps.flatMap((step) => {
     const names = members.filter(({ standing }) => standing === step).map(({ name }) => name);
     return names.length === 0 ? [] : [{ step, names }];

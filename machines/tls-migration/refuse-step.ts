@@ -31,7 +31,7 @@ export function refuseStep(
   const refusal = hasTls ? null : refusePlain(listing);
   if (refusal !== null || identity.peerUrl === peerUrl) return refusal;
   const known = listing?.ownPeerUrls ?? [identity.peerUrl];
-  const step = isSecure(peerUrl) ? refuseTls(known, listing) : refuseWayBack(known);
+  const step = isSecure(peerUrl) ? refuseTls(known, listing) : refuseReturnToHttp(known);
   const isAlone = identity.requiredSize === 1 && (listing?.others.length ?? 0) === 0;
   return step !== null && isAlone ? refuseSkippedSteps(peerUrl) : step;
 }
@@ -85,7 +85,7 @@ function refuseTls(known: readonly string[], listing: TlsListing | null): Refuse
       };
 }
 
-function refuseWayBack(known: readonly string[]): RefusedStep | null {
+function refuseReturnToHttp(known: readonly string[]): RefusedStep | null {
   return known.some((url) => !isSecure(url))
     ? null
     : {

@@ -1,7 +1,7 @@
 import { type Hazard, hazards, type VersionRange } from './hazards.ts';
 
 /** Why an etcd version must not be started here, and the remedy. */
-export interface Misfit {
+export interface VersionConflict {
   readonly sentence: string;
   readonly remedy: string;
 }
@@ -19,7 +19,7 @@ export interface ClusterVersions {
  * S23: checks a version before etcd starts on existing data. etcd upgrades one minor version at a
  * time, and never downgrades at startup: https://etcd.io/docs/latest/upgrades/upgrading-etcd/
  */
-export function misfitOnData(own: string, last: string): Misfit | null {
+export function versionConflictWithData(own: string, last: string): VersionConflict | null {
   const step = stepBetween(last, own);
   if (step < 0) {
     return {
@@ -52,17 +52,20 @@ export function versionOfData(
  * S23: checks a version before a running member changes to it. etcd migrates its data to a newer
  * minor version once all members run that version. Until then, a member can be rolled back.
  */
-export function misfitOfMember(
+export function versionConflictOfMember(
   own: string,
   running: string,
   members: readonly string[],
-): Misfit | null {
+): VersionConflict | null {
   const last = versionOfData(own, { ran: running, inData: clusterVersionOf(members) });
-  return misfitOnData(own, last ?? running);
+  return versionConflictWithData(own, last ?? running);
 }
 
 /** S23: checks a version before the cluster is asked to admit an etcd without data. */
-export function misfitBeside(own: string, { cluster, members }: ClusterVersions): Misfit | null {
+export function versionConflictWithCluster(
+  own: string,
+  { cluster, members }: ClusterVersions,
+): VersionConflict | null {
   const step = stepBetween(cluster, own);
   if (step < 0) {
     return {
@@ -71,11 +74,11 @@ export function misfitBeside(own: string, { cluster, members }: ClusterVersions)
     };
   }
   if (step > 1) return tooFar(`the cluster runs etcd ${minorOf(cluster)}`, { own, from: cluster });
-  return hazardBeside(own, members);
+  return hazardWithMembers(own, members);
 }
 
 /** S23: checks the version of an existing member. Only the known hazards apply. */
-export function hazardBeside(own: string, members: readonly string[]): Misfit | null {
+export function hazardWithMembers(own: string, members: readonly string[]): VersionConflict | null {
   for (const member of members) {
     const hazard = hazardBetween(member, own);
     if (hazard !== null) return told(hazard, `etcd ${own} beside a member with etcd ${member}`);
@@ -99,7 +102,7 @@ export function minorOf(version: string): string {
   return `${major}.${minor}`;
 }
 
-function tooFar(where: string, { own, from }: { own: string; from: string }): Misfit {
+function tooFar(where: string, { own, from }: { own: string; from: string }): VersionConflict {
   const [major, minor] = numbersOf(from);
   return {
     sentence: `${where}, and etcd ${own} is more than one minor version ahead of it`,
@@ -107,7 +110,7 @@ function tooFar(where: string, { own, from }: { own: string; from: string }): Mi
   };
 }
 
-function told({ sentence, remedy }: Hazard, what: string): Misfit {
+function told({ sentence, remedy }: Hazard, what: string): VersionConflict {
   return { sentence: `${what}: ${sentence}`, remedy };
 }
 

@@ -17,7 +17,7 @@ export interface Finding {
  * Returns the known problems of a version: end of life, then advisories, then bugs that affect
  * users or e2d. Bugs that e2d works around automatically are left out.
  */
-export function knownAgainst(version: string): readonly Finding[] {
+export function knownProblemsOf(version: string): readonly Finding[] {
   const told = advisories.flatMap(({ id, severity, sentence, source, versions }) =>
     mendedBy(version, versions).map((mendedIn) => ({
       id,
@@ -66,13 +66,13 @@ function mendedBy(version: string, ranges: readonly VersionRange[]): readonly st
  * Returns the nearest version without known problems: the newest patch release of the same minor
  * version, or else of a later one. Null if `newestOf` knows of none.
  */
-export function soundVersionAfter(
+export function nearestSafeVersion(
   version: string,
   newestOf: (minor: string) => string | null,
 ): string | null {
   const [major, minor] = minorOf(version).split('.').map(Number);
   const nearest = [0, 1, 2].map((further) => newestOf(`${major}.${Number(minor) + further}`));
-  const isSound = (one: string | null) => one !== null && knownAgainst(one).length === 0;
+  const isSound = (one: string | null) => one !== null && knownProblemsOf(one).length === 0;
   return nearest.find(isSound) ?? null;
 }
 

@@ -3,13 +3,13 @@ import { catchError, distinctUntilChanged, map, merge, NEVER, type Observable, o
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import type { Observers } from '../runtime/driver.ts';
-import type { NodeSight } from '../runtime/resources.ts';
+import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 import { toFault } from '../runtime/to-fault.ts';
 import { withCleanShutdown } from '../shutdown/take-over.ts';
 
 const storeReadEveryMs = 2_000;
 
-export function backupObservers(resources: NodeSight) {
+export function backupObservers(resources: ReadOnlyNodeResources) {
   return {
     observeStore: ({ isNeeded, lineages }) =>
       isNeeded ? observeStore(resources, lineages) : NEVER,
@@ -22,7 +22,7 @@ export function backupObservers(resources: NodeSight) {
  * as a reading and does not end the stream (S1).
  */
 function observeStore(
-  { host, clock, scheduler }: NodeSight,
+  { host, clock, scheduler }: ReadOnlyNodeResources,
   lineages: readonly string[],
 ): Observable<NodeEvent> {
   const { snapshots } = host;
@@ -41,7 +41,10 @@ function observeStore(
   );
 }
 
-function followChanges({ host, own, clock }: NodeSight, snapshotId: string): Observable<NodeEvent> {
+function followChanges(
+  { host, own, clock }: ReadOnlyNodeResources,
+  snapshotId: string,
+): Observable<NodeEvent> {
   const followed$ = host.snapshots?.followChanges(snapshotId, own) ?? NEVER;
   return merge(followed$, NEVER).pipe(
     distinctUntilChanged((a, b) => isDeepStrictEqual(a, b)),

@@ -1,7 +1,7 @@
 import type { EtcdUrls, KeyPairFiles, NodeConfig, TlsFiles } from '../config/node-config.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { readTlsFile } from '../errors/tls-file.ts';
-import { surveyDataDir } from '../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../etcd/data-dir/own-data.ts';
 import { isEtcdOn } from '../etcd/process/adopt.ts';
 import type { Log } from '../log/create-log.ts';
 import {
@@ -13,14 +13,14 @@ import {
   type Purpose,
 } from '../pki/examine.ts';
 import { hostOf } from '../runtime/host-of.ts';
-import { renewRunOut } from './renewal.ts';
+import { renewExpired } from './renewal.ts';
 
 /** Time-related problems, which a renewed file or a corrected clock can fix. */
-const ofTime: readonly FlawCode[] = ['expired', 'expired-authority', 'not-yet-valid'];
+const timeRelatedFlaws: readonly FlawCode[] = ['expired', 'expired-authority', 'not-yet-valid'];
 
 /** Checks whether a problem can be fixed only by replacing files. */
 export function isLasting({ code }: Flaw): boolean {
-  return !ofTime.includes(code);
+  return !timeRelatedFlaws.includes(code);
 }
 
 interface TlsInputs {
@@ -38,11 +38,11 @@ interface TlsInputs {
 export async function checkTls(config: NodeConfig, { log, now }: TlsInputs): Promise<void> {
   const { tls, urls } = config;
   if (tls === null) return;
-  const hasData = (await surveyDataDir(config.dataDir)).data.kind !== 'none';
+  const hasData = (await inspectDataDir(config.dataDir)).data.kind !== 'none';
   const preventing = (found: Flaws) => (hasData ? found.ofEtcd : allOf(found));
   let flaws = await flawsIn(tls, urls, now);
   if (preventing(flaws).some(isLasting)) throw refused(allOf(flaws));
-  if (allOf(flaws).length > 0 && (await renewedHere(config, { log, now }))) {
+  if (allOf(flaws).length > 0 && (await renewExpiredCertificates(config, { log, now }))) {
     flaws = await flawsIn(tls, urls, now);
   }
   const isPrevented = preventing(flaws).length > 0;
@@ -54,12 +54,12 @@ export async function checkTls(config: NodeConfig, { log, now }: TlsInputs): Pro
  * Renews expired certificates if this node has the CA key, and returns whether any was renewed. If
  * renewal fails, for example because the clock is wrong, the existing files are checked.
  */
-async function renewedHere(
+async function renewExpiredCertificates(
   { tls, caKeyFile }: NodeConfig,
   { log, now }: TlsInputs,
 ): Promise<boolean> {
   if (tls === null) return false;
-  const late = await renewRunOut({ tls, caKeyFile, now }).catch((problem: unknown) => {
+  const late = await renewExpired({ tls, caKeyFile, now }).catch((problem: unknown) => {
     log.warn(`The certificates cannot be renewed: ${textOf(problem)}`);
     return [];
   });

@@ -1,6 +1,6 @@
 import type { Peer } from '../../machines/facts.ts';
 import type { Clock } from '../clock/clock.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import type { TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import type { Log } from '../log/create-log.ts';
@@ -8,7 +8,7 @@ import { refusedCertificates } from './trusted-authorities.ts';
 
 const lookEveryMs = 10_000;
 
-export interface DistrustParts {
+export interface CertificateRejectionParts {
   readonly tls: TlsFiles;
   /** Returns the nodes that have quorum while our own etcd has none. */
   readonly witnesses: () => readonly Peer[];
@@ -16,7 +16,7 @@ export interface DistrustParts {
   readonly log: Pick<Log, 'warn'>;
 }
 
-export interface DistrustWatch {
+export interface CertificateRejectionWatch {
   warnings(): readonly string[];
   /** Returns the peers with which the last TLS handshake failed because of a certificate. */
   peers(): readonly Peer[];
@@ -28,21 +28,28 @@ export interface DistrustWatch {
  * CA rotation is rejected by everyone, and reports that only in its own log. The check runs only
  * while the peers have quorum and the local etcd does not.
  */
-export function watchDistrust({ tls, witnesses, clock, log }: DistrustParts): DistrustWatch {
+export function watchCertificateRejection({
+  tls,
+  witnesses,
+  clock,
+  log,
+}: CertificateRejectionParts): CertificateRejectionWatch {
   let told: string | null = null;
   let distrusted: readonly Peer[] = [];
   const look = async (signal: AbortSignal) => {
-    const { sentence, peers } = await findDistrust(witnesses(), tls, signal).catch((problem) => ({
-      sentence: textOf(problem),
-      peers: [],
-    }));
+    const { sentence, peers } = await findCertificateRejection(witnesses(), tls, signal).catch(
+      (problem) => ({
+        sentence: textOf(problem),
+        peers: [],
+      }),
+    );
     signal.throwIfAborted();
     if (sentence !== null && sentence !== told) log.warn({ rule: 'S18' }, `${sentence}.`);
     told = sentence;
     distrusted = peers;
     return lookEveryMs;
   };
-  const { stop } = startLooking(look, { clock, firstAfterMs: lookEveryMs });
+  const { stop } = startPolling(look, { clock, firstAfterMs: lookEveryMs });
   return { stop, warnings: () => (told === null ? [] : [told]), peers: () => distrusted };
 }
 
@@ -50,7 +57,7 @@ export function watchDistrust({ tls, witnesses, clock, log }: DistrustParts): Di
  * Returns the peers with which a certificate is rejected, and a message about the first one.
  * Unreachable peers are not included.
  */
-async function findDistrust(
+async function findCertificateRejection(
   witnesses: readonly Peer[],
   tls: TlsFiles,
   signal: AbortSignal,

@@ -22,7 +22,7 @@ import {
   refusedCertificates,
   type TrustedAuthorities,
 } from './trusted-authorities.ts';
-import { keepUserKnown, type UserParts } from './user-register.ts';
+import { keepUserRegistered, type UserParts } from './user-register.ts';
 import type { CertificateWatch } from './watch.ts';
 
 export interface ManagerParts {
@@ -81,7 +81,7 @@ export class FileCertificateManager implements CertificateManager {
 
   async publish(member: OwnMember, signal: AbortSignal): Promise<never> {
     const { follower, user } = this.#parts;
-    const kept = user === null ? [] : [keepUserKnown(user, member, signal)];
+    const kept = user === null ? [] : [keepUserRegistered(user, member, signal)];
     return Promise.race([follower.run(signal), ...kept]);
   }
 

@@ -1,8 +1,8 @@
 import { map, merge, NEVER, type Observable } from 'rxjs';
 import type { NodeEvent } from '../../machines/node/events.ts';
-import type { NodeSight } from '../runtime/resources.ts';
+import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 
-export function observeCertificates({ host, clock }: NodeSight): Observable<NodeEvent> {
+export function observeCertificates({ host, clock }: ReadOnlyNodeResources): Observable<NodeEvent> {
   const readings$ = host.certificates?.readings$() ?? NEVER;
   return merge(readings$, NEVER).pipe(
     map((reading) => ({ type: 'certificates.read', atMs: clock.nowMs(), reading })),

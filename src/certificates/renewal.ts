@@ -23,10 +23,16 @@ interface Leaf {
 }
 
 /** The fraction of its lifetime after which a certificate is renewed. */
-const ripeAfter = 2 / 3;
+const renewAfterFraction = 2 / 3;
 
 /** Returns a node's certificates. A file that serves two roles is listed once. */
-function leafsOf({ server, peer, client, caCertFile, peerCaCertFile }: TlsFiles): readonly Leaf[] {
+function nodeCertificates({
+  server,
+  peer,
+  client,
+  caCertFile,
+  peerCaCertFile,
+}: TlsFiles): readonly Leaf[] {
   const leaf = (role: string, { certFile, keyFile }: KeyPairFiles, caFile: string) => ({
     role,
     path: certFile,
@@ -46,15 +52,15 @@ function leafsOf({ server, peer, client, caCertFile, peerCaCertFile }: TlsFiles)
  * Also includes certificates that are not valid yet, because the clock was ahead at their renewal.
  */
 export async function dueForRenewal(parts: RenewalParts): Promise<readonly string[]> {
-  return (await dueLeafs(parts)).map(({ role }) => role);
+  return (await certificatesDue(parts)).map(({ role }) => role);
 }
 
 /**
  * Renews certificates that expired while e2d was down, or that are not valid yet, so that they do
  * not lock the node out. Returns their roles. Other problems are left to the TLS checks.
  */
-export async function renewRunOut(parts: RenewalParts): Promise<readonly string[]> {
-  const due = await dueLeafs(parts).catch((): readonly (Leaf & Life)[] => []);
+export async function renewExpired(parts: RenewalParts): Promise<readonly string[]> {
+  const due = await certificatesDue(parts).catch((): readonly (Leaf & Life)[] => []);
   const late = due.filter((one) => !isValid(one, parts.now)).map(({ role }) => role);
   await renewCertificates(late, parts);
   return late;
@@ -67,8 +73,8 @@ export async function renewRunOut(parts: RenewalParts): Promise<readonly string[
 export async function renewalTimes(
   parts: Omit<RenewalParts, 'now'>,
 ): Promise<ReadonlyMap<string, Date>> {
-  const leafs = await dueLeafs({ ...parts, now: endOfTime });
-  return new Map(leafs.map((leaf) => [leaf.path, ripeFrom(leaf)]));
+  const leafs = await certificatesDue({ ...parts, now: endOfTime });
+  return new Map(leafs.map((leaf) => [leaf.path, renewalTimeOf(leaf)]));
 }
 
 /** The largest valid date. Every certificate is due by then. */
@@ -80,16 +86,16 @@ type Life = Pick<Certificate, 'notBefore' | 'notAfter'>;
  * Returns the certificates that are due. Skips those whose CA expires no later than they do,
  * because renewal would not extend them.
  */
-async function dueLeafs(parts: RenewalParts): Promise<readonly (Leaf & Life)[]> {
+async function certificatesDue(parts: RenewalParts): Promise<readonly (Leaf & Life)[]> {
   if (parts.caKeyFile === null) return [];
   const due: (Leaf & Life)[] = [];
-  for (const leaf of leafsOf(parts.tls)) {
+  for (const leaf of nodeCertificates(parts.tls)) {
     const pem = await readFile(leaf.path, 'utf8');
     const [certificate] = readCertificates(pem);
     if (certificate === undefined) continue;
     const { notBefore, notAfter } = certificate;
     const isOfTheFuture = notBefore > parts.now;
-    if (!isOfTheFuture && parts.now < ripeFrom(certificate)) continue;
+    if (!isOfTheFuture && parts.now < renewalTimeOf(certificate)) continue;
     const authority = await authorityFor(leaf, parts);
     if (!authority?.hasSigned(pem)) continue;
     if (isOfTheFuture || authority.notAfter > notAfter) due.push({ ...leaf, notBefore, notAfter });
@@ -107,7 +113,7 @@ export async function renewCertificates(
   roles: readonly string[],
   parts: RenewalParts,
 ): Promise<void> {
-  for (const leaf of leafsOf(parts.tls).filter(({ role }) => roles.includes(role))) {
+  for (const leaf of nodeCertificates(parts.tls).filter(({ role }) => roles.includes(role))) {
     const authority = await authorityFor(leaf, parts);
     if (authority === null) {
       throw new E2dError(`The key that belongs to ${leaf.caFile} is not on this node.`, {
@@ -120,14 +126,14 @@ export async function renewCertificates(
     if (!authority.hasSigned(old)) continue;
     const trusted = await readFile(leaf.caFile, 'utf8');
     const { certificate } = authority.reissue(old, { trusted, now: parts.now });
-    await refuseMisfit(certificate, leaf);
+    await refuseKeyMismatch(certificate, leaf);
     const content = withLeaf(old, certificate);
     await writeFiles([{ path: leaf.path, content, kind: 'certificate' }]);
   }
 }
 
 /** An operator may have replaced the key, and be about to replace the certificate. */
-async function refuseMisfit(certificate: string, { path, keyFile }: Leaf): Promise<void> {
+async function refuseKeyMismatch(certificate: string, { path, keyFile }: Leaf): Promise<void> {
   const key = createPrivateKey(await readFile(keyFile));
   if (new X509Certificate(certificate).checkPrivateKey(key)) return;
   throw pkiFailure('E2D_PKI_FILE', `${path} is not renewed: it is not for the key ${keyFile}.`);
@@ -137,9 +143,9 @@ function isValid({ notBefore, notAfter }: Life, now: Date): boolean {
   return notBefore <= now && now < notAfter;
 }
 
-function ripeFrom({ notBefore, notAfter }: Life): Date {
+function renewalTimeOf({ notBefore, notAfter }: Life): Date {
   const [from, to] = [notBefore.getTime(), notAfter.getTime()];
-  return new Date(from + (to - from) * ripeAfter);
+  return new Date(from + (to - from) * renewAfterFraction);
 }
 
 /**

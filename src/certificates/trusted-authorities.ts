@@ -51,10 +51,10 @@ async function readFingerprints(path: string): Promise<readonly string[]> {
  */
 export async function examineTrust(
   members: readonly Member[],
-  { inEtcd, ...dialling }: Dialling & { readonly inEtcd: TrustedAuthorities | null },
+  { inEtcd, ...dialling }: TlsProbeOptions & { readonly inEtcd: TrustedAuthorities | null },
 ): Promise<TrustReport> {
   const meetings = await meet(members, dialling);
-  const isNew = ({ hasAnswered, authorities }: Meeting) =>
+  const isNew = ({ hasAnswered, authorities }: TlsProbeResult) =>
     hasAnswered && !authorities.some((one) => inEtcd?.peers.includes(one) ?? true);
   const first = meetings.find(isRefusal);
   return {
@@ -69,13 +69,13 @@ function sentenceOn({ id, url, problem, refusedBy }: RefusedCertificate): string
     : `member ${id} does not accept at ${url} the certificate that this node has now: ${problem}`;
 }
 
-interface Dialling {
+interface TlsProbeOptions {
   readonly tls: TlsFiles;
   readonly signal: AbortSignal;
 }
 
 /** The result of a TLS connection attempt to a member. */
-interface Meeting {
+interface TlsProbeResult {
   readonly id: string;
   readonly url: string;
   /** Why the connection was rejected or failed, or null on success. */
@@ -88,9 +88,9 @@ interface Meeting {
   readonly authorities: readonly string[];
 }
 
-type RefusedCertificate = Meeting & { readonly problem: string };
+type RefusedCertificate = TlsProbeResult & { readonly problem: string };
 
-function isRefusal(meeting: Meeting): meeting is RefusedCertificate {
+function isRefusal(meeting: TlsProbeResult): meeting is RefusedCertificate {
   return meeting.problem !== null;
 }
 
@@ -100,15 +100,15 @@ function isRefusal(meeting: Meeting): meeting is RefusedCertificate {
  */
 export async function refusedCertificates(
   members: readonly Pick<Member, 'id' | 'peerUrls' | 'clientUrls'>[],
-  dialling: Dialling,
+  dialling: TlsProbeOptions,
 ): Promise<readonly RefusedCertificate[]> {
   return (await meet(members, dialling)).filter(isRefusal);
 }
 
 async function meet(
   members: readonly Pick<Member, 'id' | 'peerUrls' | 'clientUrls'>[],
-  { tls, signal }: Dialling,
-): Promise<readonly Meeting[]> {
+  { tls, signal }: TlsProbeOptions,
+): Promise<readonly TlsProbeResult[]> {
   const [asClient, asPeer] = await Promise.all([
     shown(tls.caCertFile, tls.client),
     shown(tls.peerCaCertFile, tls.peer),
@@ -139,7 +139,7 @@ async function shown(caFile: string, { certFile, keyFile }: KeyPairFiles): Promi
   return { ca, cert, key, issuers: issuersOf(ca, cert) };
 }
 
-interface Dial extends Pick<Meeting, 'id' | 'url'> {
+interface Dial extends Pick<TlsProbeResult, 'id' | 'url'> {
   readonly own: Shown;
   /** Whether to wait for an HTTP response. A client port may serve only gRPC. */
   readonly asks: boolean;
@@ -152,7 +152,7 @@ interface Dial extends Pick<Meeting, 'id' | 'url'> {
  * etcd restarts. In TLS 1.2 the rejection comes during the handshake, but the member's certificate
  * is already available at the `keylog` event.
  */
-function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<Meeting> {
+function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<TlsProbeResult> {
   const { port } = new URL(url);
   const host = hostOf(url);
   const { issuers, ...files } = own;
@@ -175,7 +175,7 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<Meetin
     asked.once('socket', (socket) => {
       if (!(socket instanceof TLSSocket)) return;
       socket.on('keylog', () => {
-        authorities ??= confirmingAuthorities(socket.getPeerCertificate(true), {
+        authorities ??= validatingCas(socket.getPeerCertificate(true), {
           ca: own.ca,
           host,
         });
@@ -196,7 +196,7 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<Meetin
  * Returns the fingerprints of our CAs that validate a server's certificate. Returns null if it is
  * invalid or has not been presented yet. Node has not verified it this early in the handshake.
  */
-function confirmingAuthorities(
+function validatingCas(
   shown: DetailedPeerCertificate | null,
   { ca, host }: { readonly ca: Buffer; readonly host: string },
 ): readonly string[] | null {

@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../clock/clock.ts';
-import { keepLooking } from '../clock/keep-looking.ts';
+import { pollUntilAborted } from '../clock/keep-looking.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import type { EndpointTls } from '../etcd/client/connection.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { EtcdFault, isForUsers } from '../etcd/client/etcd-fault.ts';
+import { EtcdFault, isEtcdAuthError } from '../etcd/client/etcd-fault.ts';
 import { registerE2dUser } from '../etcd/users/e2d-users.ts';
 import type { Log } from '../log/create-log.ts';
 import type { OwnMember } from '../runtime/host.ts';
@@ -42,7 +42,7 @@ const timeoutMs = 2_000;
  * out. Registers again if the certificate or the entry changes. Also logs when e2d is locked out,
  * which is noticed here first.
  */
-export function keepUserKnown(
+export function keepUserRegistered(
   { shown, serverKey, own, clock, log }: UserParts,
   member: OwnMember,
   signal: AbortSignal,
@@ -63,7 +63,7 @@ export function keepUserKnown(
         [registered, lookedAtMs, warned] = [user, clock.nowMs(), ''];
       } catch (problem) {
         // Other code monitors whether etcd responds at all.
-        const isRefused = problem instanceof EtcdFault && isForUsers(problem);
+        const isRefused = problem instanceof EtcdFault && isEtcdAuthError(problem);
         if (isRefused && textOf(problem) !== warned) {
           warned = textOf(problem);
           log.warn({ user, fault: warned }, 'e2d cannot write to the cluster as its user.');
@@ -72,7 +72,7 @@ export function keepUserKnown(
     }
     return lookEveryMs;
   };
-  return keepLooking(look, clock, signal);
+  return pollUntilAborted(look, clock, signal);
 }
 
 const tellEveryMs = 60_000;
@@ -80,7 +80,7 @@ const tellEveryMs = 60_000;
 /**
  * Returns a function that logs when etcd rejects this e2d's user: immediately, then periodically.
  */
-export function tellRefusals({
+export function logAuthRejections({
   clock,
   log,
 }: {
@@ -90,7 +90,7 @@ export function tellRefusals({
   let toldAtMs: number | null = null;
   return (fault) => {
     const nowMs = clock.nowMs();
-    if (!isForUsers(fault) || (toldAtMs !== null && nowMs - toldAtMs < tellEveryMs)) return;
+    if (!isEtcdAuthError(fault) || (toldAtMs !== null && nowMs - toldAtMs < tellEveryMs)) return;
     toldAtMs = nowMs;
     log.warn({ fault: fault.message }, 'etcd is well, and does not let e2d in.');
   };

@@ -2,12 +2,12 @@ import { readFile } from 'node:fs/promises';
 import { type Observable, ReplaySubject } from 'rxjs';
 import type { CertificateReport } from '../../machines/status-report.ts';
 import type { Clock } from '../clock/clock.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import type { EtcdUrls, TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import type { EndpointTls } from '../etcd/client/connection.ts';
 import type { Log } from '../log/create-log.ts';
-import { expiryOf, expirySentence } from '../pki/expiry.ts';
+import { expiryOf, expiryWarning } from '../pki/expiry.ts';
 import { type Certificate, readCertificates } from '../pki/read-certificates.ts';
 import { checkClientTls, isLasting, tlsFlaws } from './check-tls.ts';
 import { expiryAdvice } from './expiry-advice.ts';
@@ -17,7 +17,7 @@ import { endpointTls } from './tls.ts';
 /**
  * The number of checks during the shortest certificate lifetime. `lookEveryMs` limits the interval.
  */
-const looksInALife = 60;
+const checksPerLifetime = 60;
 const lookEveryMs = { least: 500, most: 10_000 };
 
 export interface WatchParts {
@@ -90,7 +90,7 @@ export class CertificateWatch {
       return pauseAfter(watch.#seen);
     };
     const { clock } = parts;
-    watch.#looking = startLooking(lookAgain, { clock, firstAfterMs: pauseAfter(watch.#seen) });
+    watch.#looking = startPolling(lookAgain, { clock, firstAfterMs: pauseAfter(watch.#seen) });
     return watch;
   }
 
@@ -185,7 +185,7 @@ export class CertificateWatch {
    */
   async #readRenewals(): Promise<void> {
     const now = this.#parts.clock.wallTime();
-    const isAny = this.#seen.some(({ certificates }) => isRunningOut(certificates, now));
+    const isAny = this.#seen.some(({ certificates }) => isNearExpiry(certificates, now));
     if (!isAny || this.#renewals !== null) return;
     const { caKeyFile } = this.#parts;
     this.#renewals = await renewalTimes({ tls: this.#tls, caKeyFile }).catch(() => new Map());
@@ -204,11 +204,11 @@ export class CertificateWatch {
     const renewedFrom = this.#renewals?.get(path) ?? null;
     const { caKeyFile } = this.#parts;
     const expiring = { path, certificates, signedBy, renewedFrom, caKeyFile };
-    return expirySentence(path, expiry, expiryAdvice(expiring, now));
+    return expiryWarning(path, expiry, expiryAdvice(expiring, now));
   }
 }
 
-function isRunningOut(certificates: readonly Certificate[], now: Date): boolean {
+function isNearExpiry(certificates: readonly Certificate[], now: Date): boolean {
   return (expiryOf(certificates, now)?.stage ?? null) !== null;
 }
 
@@ -216,7 +216,7 @@ function pauseAfter(seen: readonly Seen[]): number {
   const lives = seen
     .flatMap(({ certificates }) => certificates.slice(0, 1))
     .map(({ notBefore, notAfter }) => notAfter.getTime() - notBefore.getTime());
-  const wishedMs = Math.min(...lives) / looksInALife;
+  const wishedMs = Math.min(...lives) / checksPerLifetime;
   return Math.max(lookEveryMs.least, Math.min(lookEveryMs.most, wishedMs));
 }
 

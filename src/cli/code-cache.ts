@@ -52,7 +52,7 @@ function required(id: string): unknown {
 }
 
 /** V8 does not check that a code cache matches the CPU architecture. */
-const pathOfCode = (filename: string) => `${filename}.${process.arch}.code`;
+const codeCachePath = (filename: string) => `${filename}.${process.arch}.code`;
 
 /** V8 does not check that a code cache matches the source, so the name must contain a hash. */
 const isNamedByContent = (name: string) => /-[\w-]{8}\.cjs$/.test(name);
@@ -60,7 +60,7 @@ const isNamedByContent = (name: string) => /-[\w-]{8}\.cjs$/.test(name);
 function codeOf(filename: string): Buffer | null {
   if (!isNamedByContent(filename)) return null;
   try {
-    return readFileSync(pathOfCode(filename));
+    return readFileSync(codeCachePath(filename));
   } catch {
     return null;
   }
@@ -74,7 +74,7 @@ export function keepCode(): void {
   for (const [name, { script }] of loaded) {
     const filename = join(folder, name);
     if (!isNamedByContent(name) || statSync(filename).size < smallestCachedBytes) continue;
-    const path = pathOfCode(filename);
+    const path = codeCachePath(filename);
     writeFileSync(`${path}.half`, script.createCachedData());
     renameSync(`${path}.half`, path);
   }

@@ -23,7 +23,7 @@ import { defragCommand } from './cluster/defrag-command.ts';
 import { restartCommand } from './cluster/restart-command.ts';
 import { switchoverCommand } from './cluster/switchover-command.ts';
 import type { Command } from './command.ts';
-import { json, pick, whichNode } from './common-flags.ts';
+import { json, nodeSelectionFlags, pick } from './common-flags.ts';
 import { ctlCommand } from './ctl/ctl-command.ts';
 import { dbCommands } from './db/commands.ts';
 import { endpointFormats } from './endpoints/render.ts';
@@ -65,7 +65,7 @@ export const commands: readonly Command[] = [
     words: ['status'],
     summary: 'show what the e2d on this machine sees, does and waits for',
     flags: {
-      ...whichNode,
+      ...nodeSelectionFlags,
       ...remoteFlags,
       check: option(toggle, {
         group: 'Output',
@@ -106,7 +106,7 @@ export const commands: readonly Command[] = [
     words: ['endpoints'],
     summary: 'print where clients find the cluster: the members that serve now',
     flags: {
-      ...whichNode,
+      ...nodeSelectionFlags,
       ...remoteFlags,
       format: option(choice(...endpointFormats), {
         group: 'Output',
@@ -133,7 +133,7 @@ export const commands: readonly Command[] = [
     words: ['metrics'],
     summary: 'print the state of the node on this machine as metrics for Prometheus',
     flags: {
-      ...whichNode,
+      ...nodeSelectionFlags,
       ...remoteFlags,
       output: option(file, {
         group: 'Output',
@@ -193,7 +193,7 @@ export const commands: readonly Command[] = [
       }),
       force: option(toggle, { group: 'Output', help: 'with --bundle: replace an existing file' }),
       json,
-      ...whichNode,
+      ...nodeSelectionFlags,
       ...remoteFlags,
       timeout: option(duration(1), {
         group: 'Output',
@@ -260,7 +260,7 @@ export const commands: readonly Command[] = [
         defaultNote: 'the newest that e2d knows',
       }),
       ...pick('etcd-cache-dir', 'etcd-releases-url'),
-      ...whichNode,
+      ...nodeSelectionFlags,
     },
     examples: [
       { does: 'The newest known etcd', line: 'e2d etcd install' },
@@ -271,7 +271,7 @@ export const commands: readonly Command[] = [
   {
     words: ['etcd', 'list'],
     summary: 'list the etcd binaries that e2d finds, best first',
-    flags: { ...pick('etcd-bin-dir', 'etcd-cache-dir'), ...whichNode, json },
+    flags: { ...pick('etcd-bin-dir', 'etcd-cache-dir'), ...nodeSelectionFlags, json },
     examples: [{ does: 'For a person', line: 'e2d etcd list' }],
     load: () => import('./etcd/list.ts'),
   },

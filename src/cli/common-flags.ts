@@ -18,7 +18,7 @@ export function pick(...names: readonly OptionName[]): Readonly<Record<string, O
 }
 
 /** Flags that select the node. */
-export const whichNode = pick('config', 'cluster-name', 'data-dir', 'state-dir');
+export const nodeSelectionFlags = pick('config', 'cluster-name', 'data-dir', 'state-dir');
 
 /** Flags for the node's certificates and the CAs that it trusts. */
 export const tls = pick(
@@ -37,7 +37,7 @@ export const tls = pick(
 export const ownEtcd = { ...pick('host', 'client-addr', 'required-cluster-size'), ...tls };
 
 /** Flags to access that etcd as e2d's user, or as root if the CA key is available. */
-export const etcdAsE2d = { ...ownEtcd, ...pick('ca-key'), ...whichNode };
+export const etcdAsE2d = { ...ownEtcd, ...pick('ca-key'), ...nodeSelectionFlags };
 
 /** Flags for the location and credentials of the backup store. */
 export const store = pick(

@@ -52,7 +52,7 @@ export function firstHelp(commands: readonly Command[]): string {
     const family = commands.filter(({ words }) => words[0] === name);
     const [only] = family;
     const members = [...new Set(family.map(({ words }) => words[1] ?? ''))];
-    const summary = family.length === 1 && only ? only.summary : inRoom(members);
+    const summary = family.length === 1 && only ? only.summary : fitSubcommandList(members);
     return `  ${name.padEnd(10)}  ${summary}`;
   };
   const linesOf = ({ word, title, shown, named }: Topic) => [
@@ -68,12 +68,12 @@ export function firstHelp(commands: readonly Command[]): string {
 }
 
 /** The columns available after the name of a command group. */
-const roomColumns = 66;
+const groupSummaryColumns = 66;
 
-function inRoom(members: readonly string[]): string {
+function fitSubcommandList(members: readonly string[]): string {
   const all = members.join(', ');
-  if (all.length <= roomColumns) return all;
-  return `${all.slice(0, all.lastIndexOf(', ', roomColumns - 5))}, ...`;
+  if (all.length <= groupSummaryColumns) return all;
+  return `${all.slice(0, all.lastIndexOf(', ', groupSummaryColumns - 5))}, ...`;
 }
 
 /** Returns the commands of a help topic, or none if the topic does not exist. */

@@ -48,7 +48,7 @@ export async function loadNodeConfig(
     const here = known.find((host) => own.includes(host));
     if (here !== undefined) return here === config.host ? config : at('identity.json', here);
     // At boot, the address may appear late. A DNS name does not identify an address to wait for.
-    if (awaitsKnown && isIP(first) !== 0) throw notThere(first);
+    if (awaitsKnown && isIP(first) !== 0) throw addressMissingError(first);
     return config;
   }
   const { methods, doToken } = config.discovery;
@@ -72,7 +72,7 @@ async function knownHosts({ stateDir }: NodeConfig): Promise<readonly string[]> 
   return [...(movedFrom === undefined ? [] : [movedFrom]), peerUrl].map(hostOf);
 }
 
-function notThere(known: string): E2dError {
+function addressMissingError(known: string): E2dError {
   const sentence = `The others know this member at ${known}, which this machine does not have yet; --host can name another address.`;
   return new E2dError(sentence, { code: 'E2D_NOT_READY' });
 }

@@ -1,6 +1,6 @@
 import { codes } from '../errors/codes.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { harmlessLines } from '../errors/shown.ts';
+import { sanitizeLines } from '../errors/shown.ts';
 
 /**
  * Formats an error for the operator: the message, then the remedy on the next line. `verbose` adds
@@ -13,7 +13,7 @@ export function presentError(error: unknown, { verbose }: { readonly verbose: bo
       : [`e2d: unexpected failure: ${textOf(error)}`, verbose ? undefined : defectRemedy];
   const lines = remedy === undefined ? [sentence] : [sentence, remedy];
   if (verbose) lines.push(...details(error));
-  return harmlessLines(`${lines.join('\n')}\n`);
+  return sanitizeLines(`${lines.join('\n')}\n`);
 }
 
 /** Returns the error's own remedy, or else the general one of its code. */

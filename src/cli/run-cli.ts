@@ -10,18 +10,18 @@ import { ownFlagProblems } from './own-flags.ts';
 import { presentError } from './present-error.ts';
 import { readArguments, withTwoDashes } from './read-arguments.ts';
 import { withRepeatedKeys } from './repeated-keys.ts';
-import { leadingHere } from './status/lead-here.ts';
+import { terminalWithNodeFlags } from './status/lead-here.ts';
 
 const leadingSwitch = /^(-v|--verbose|-h|--help)$/;
 const helpSwitch = /^(-h|--help)$/;
 
 /** Runs the command in `args`, prints any error, and returns the exit code. */
 export function runCli(args: readonly string[], terminal: Terminal): Promise<number> {
-  return orTold(() => dispatch(args, terminal), args, terminal);
+  return runAndReportError(() => dispatch(args, terminal), args, terminal);
 }
 
 /** Runs `work` and returns its exit code. If it throws, prints the error and returns that code. */
-async function orTold(
+async function runAndReportError(
   work: () => Promise<number>,
   args: readonly string[],
   terminal: Terminal,
@@ -69,8 +69,8 @@ async function call(
   }
   const { run } = await command.load();
   const called = { command, commands, flags, argument: args[0], args };
-  const here = leadingHere(terminal, called);
-  return orTold(() => run({ ...called, terminal: here }), given, here);
+  const here = terminalWithNodeFlags(terminal, called);
+  return runAndReportError(() => run({ ...called, terminal: here }), given, here);
 }
 
 /** Parses a command's arguments and collects all problems with them. */

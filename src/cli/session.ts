@@ -37,7 +37,7 @@ export async function untilStopped(
     return await work(signal);
   } catch (error) {
     // These errors already explain whether the operation continues or never started.
-    const isTold = error instanceof E2dError && tellsByItself.includes(error.code);
+    const isTold = error instanceof E2dError && selfExplainingCodes.includes(error.code);
     if (signal.aborted && !isTold) throw interrupted(words, error);
     throw error instanceof EtcdFault ? etcdFailed(error) : error;
   } finally {
@@ -45,7 +45,7 @@ export async function untilStopped(
   }
 }
 
-const tellsByItself = ['E2D_RESTORE_UNFINISHED', 'E2D_INTERRUPTED', 'E2D_ADOPT_UNFINISHED'];
+const selfExplainingCodes = ['E2D_RESTORE_UNFINISHED', 'E2D_INTERRUPTED', 'E2D_ADOPT_UNFINISHED'];
 
 function interrupted(words: readonly string[], cause: unknown): E2dError {
   return new E2dError(`"e2d ${words.join(' ')}" was interrupted.`, {

@@ -7,7 +7,10 @@ import type { Findings, OpenFindings } from './given.ts';
  * @throws E2dError `E2D_BAD_CONFIG`, or `E2D_NOT_READY` if the only problem is something that does
  * not exist yet.
  */
-export function refuseUnfit({ problems, warnings, missing }: OpenFindings, help: string): void {
+export function throwOnConfigProblems(
+  { problems, warnings, missing }: OpenFindings,
+  help: string,
+): void {
   if (problems.length > 0) throw badConfig({ problems: [...problems, ...missing], warnings }, help);
   if (missing.length === 0) return;
   throw new E2dError(missing.map(bounded).join(' '), {

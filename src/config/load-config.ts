@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import { textOf } from '../errors/e2d-error.ts';
 import type { Address } from './address.ts';
 import { isUnspecified } from './address.ts';
-import { refuseUnfit } from './bad-config.ts';
+import { throwOnConfigProblems } from './bad-config.ts';
 import { decideRemoteControl } from './control-config.ts';
 import { type Findings, type Given, type OpenFindings, openFindings } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
@@ -12,8 +12,8 @@ import type { OptionValues } from './options.ts';
 import { type ChosenFile, chooseFile } from './own-file.ts';
 import type { Paths } from './paths.ts';
 import { controlSocketOf, resolvePaths, socketPathFits } from './paths.ts';
-import { checkRules, checkSearch } from './rules.ts';
-import { bySchedule } from './schedule.ts';
+import { checkDiscoveryHasSize, checkRules } from './rules.ts';
+import { withScheduleInterval } from './schedule.ts';
 import { asShadow, checkShadow, valuesOfShadow } from './shadow.ts';
 import { decideSnapshots } from './snapshot-config.ts';
 import { decideTls, reportUnreadable } from './tls-files.ts';
@@ -41,11 +41,15 @@ export async function loadConfig(
     isOfNode: true,
   });
   // Rules across options can be checked only once all options are known.
-  if (findings.missing.length > 0) refuseUnfit(findings, help);
+  if (findings.missing.length > 0) throwOnConfigProblems(findings, help);
   const misspelt = [...findings.warnings];
   checkRules(values, origins, findings);
   const security = decideTls(values, origins, { environment, findings });
-  const snapshots = await bySchedule(decideSnapshots(values, environment), origins, findings);
+  const snapshots = await withScheduleInterval(
+    decideSnapshots(values, environment),
+    origins,
+    findings,
+  );
   reportUnreadableKeys(values, origins, { environment, findings });
   const { tls } = security;
   const listeners = await decideListeners({ values, origins, tls, environment }, findings);
@@ -57,8 +61,8 @@ export async function loadConfig(
   reportLongSocketPath(paths, origins, findings);
   checkShadow(values, paths, findings);
   const isKnown = () => isThere(join(paths.stateDir, 'identity.json'), environment);
-  checkSearch(values, origins, { findings, isKnown });
-  refuseUnfit({ ...findings, warnings: misspelt }, help);
+  checkDiscoveryHasSize(values, origins, { findings, isKnown });
+  throwOnConfigProblems({ ...findings, warnings: misspelt }, help);
   if (listeners === undefined) throw new Error('no problem was told, and no address was found');
   const config: NodeConfig = {
     ...settled(values, environment),
@@ -118,7 +122,7 @@ export async function loadValues(
 ): Promise<OptionValues> {
   const findings = openFindings(flags);
   const { values } = await gather(flags.given, environment, { findings, isOfNode });
-  refuseUnfit(findings, help);
+  throwOnConfigProblems(findings, help);
   return values;
 }
 
@@ -130,13 +134,13 @@ export type Ways = Pick<NodeConfig, 'dataDir' | 'stateDir' | 'http' | 'tls' | 'o
  * so it also works while files or addresses that they name are missing.
  * @throws E2dError as `loadValues`
  */
-export async function loadWays(
+export async function loadLocalAccessConfig(
   flags: CommandLine,
   environment: HostEnvironment,
 ): Promise<Ways & Pick<NodeConfig, 'name' | 'onExit'>> {
   const findings = openFindings(flags);
   const { values, origins } = await gather(flags.given, environment, { findings, isOfNode: true });
-  refuseUnfit(findings, help);
+  throwOnConfigProblems(findings, help);
   const { tls } = decideTls(values, origins, { environment, findings });
   const { dataDir, stateDir } = resolvePaths(values, environment);
   const { name = null, 'on-exit': onExit } = values;

@@ -4,10 +4,15 @@ import type { Given, OpenFindings } from './given.ts';
 export const ownFile = '/etc/e2d.yaml';
 
 /** Holds one config file per cluster, such as `events.yaml`, on a machine that runs several. */
-const clustersFolder = '/etc/e2d';
+const clusterConfigDirectory = '/etc/e2d';
 
 /** The options that select a node on this machine, by its config file or by its directories. */
-export const whereabouts: readonly string[] = ['config', 'cluster-name', 'data-dir', 'state-dir'];
+export const nodeSelectorOptions: readonly string[] = [
+  'config',
+  'cluster-name',
+  'data-dir',
+  'state-dir',
+];
 
 export interface ChosenFile {
   readonly path: string;
@@ -31,10 +36,10 @@ export function chooseFile(
   const naming = [...[...flags].reverse(), ...variables];
   const file = naming.find(namesFile);
   if (file === undefined) {
-    const isElsewhere = naming.some(({ option }) => whereabouts.includes(option));
+    const isElsewhere = naming.some(({ option }) => nodeSelectorOptions.includes(option));
     return isElsewhere ? null : { path: ownFile, origin: `This machine's ${ownFile}`, isOwn: true };
   }
-  const path = file.option === 'config' ? file.text : `${clustersFolder}/${file.text}.yaml`;
+  const path = file.option === 'config' ? file.text : `${clusterConfigDirectory}/${file.text}.yaml`;
   return { path, origin: `${file.origin} "${path}"`, isOwn: false };
 }
 

@@ -45,7 +45,7 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: OpenFindin
  * Nodes that use discovery without a cluster size would each create their own cluster. A node that
  * existed before this check was added already has its cluster, and keeps running.
  */
-export function checkSearch(
+export function checkDiscoveryHasSize(
   values: OptionValues,
   origins: Origins,
   { findings, isKnown }: { readonly findings: OpenFindings; readonly isKnown: () => boolean },

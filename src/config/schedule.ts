@@ -7,7 +7,7 @@ import { called, type Origins } from './values.ts';
  * Sets `intervalMs` to the longest gap of the snapshot schedule, if there is one. An invalid
  * schedule is reported as a problem.
  */
-export async function bySchedule(
+export async function withScheduleInterval(
   snapshots: SnapshotConfig | null,
   origins: Origins,
   { problems }: Pick<OpenFindings, 'problems'>,

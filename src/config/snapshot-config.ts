@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { AccessKey, S3Settings } from '../backup/store/store-settings.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { refuseUnfit } from './bad-config.ts';
+import { throwOnConfigProblems } from './bad-config.ts';
 import { openFindings } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { SnapshotConfig, SnapshotKeyFile } from './node-config.ts';
@@ -22,7 +22,7 @@ export function snapshotConfigOf(
 ): SnapshotConfig {
   const findings = openFindings();
   checkSnapshots(values, new Map(), findings);
-  refuseUnfit({ ...findings, warnings: [] }, help);
+  throwOnConfigProblems({ ...findings, warnings: [] }, help);
   const config = decideSnapshots(values, directory);
   if (config !== null) return config;
   throw new E2dError('No --snapshot-backup-url says where the snapshots are.', {

@@ -11,7 +11,7 @@ export function controlWarning({ control }: NodeContext): string | null {
 }
 
 /** Logs what was applied from the control files, because their author is not there to see it. */
-export function controlNews({ effects }: Pick<DriverEntry, 'effects'>): readonly News[] {
+export function controlLogEvents({ effects }: Pick<DriverEntry, 'effects'>): readonly News[] {
   const effect = effects.find(({ id }) => id === 'followControl');
   if (effect?.kind !== 'start') return [];
   const { step } = effect.input as NodeEffects['followControl']['input'];

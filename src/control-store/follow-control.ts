@@ -1,6 +1,6 @@
 import type { ClusterSpec, ControlCommand } from '../../machines/control-store/control-files.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
-import { settingsOrdered } from '../../machines/rolling-restart/next-settings.ts';
+import { lastRequestedSettings } from '../../machines/rolling-restart/next-settings.ts';
 import { storeOf } from '../backup/snapshots/store-of.ts';
 import { writeAgreed } from '../etcd/membership/agreed-spec.ts';
 import { orderSettings, orderSize, readOrders } from '../etcd/membership/member-orders.ts';
@@ -99,7 +99,7 @@ async function order(
     // The author of the control file has not seen or confirmed what would be lost.
     if ('why' in plan) throw versionRefused(plan.why);
     const change = { what: `etcd ${plan.to}`, changed: changeToVersion(plan), since: plan.from };
-    const after = { ...record, wantedSettings: change.changed(settingsOrdered(record)) };
+    const after = { ...record, wantedSettings: change.changed(lastRequestedSettings(record)) };
     const checkNode = async (launches: LaunchPlan) => host.preflight?.(launches, signal) ?? [];
     enforcePreflight(await checkRestarts({ before: record, after }, parts, checkNode));
     await orderSettings(own, { by, at, ...change }, bounds);

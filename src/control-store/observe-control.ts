@@ -4,12 +4,12 @@ import type { ControlReading } from '../../machines/control-store/control-files.
 import type { NodeObservers } from '../../machines/effects.ts';
 import { seatsOf } from '../../machines/membership/size.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
-import { settingsOrdered } from '../../machines/rolling-restart/next-settings.ts';
+import { lastRequestedSettings } from '../../machines/rolling-restart/next-settings.ts';
 import { storeOf } from '../backup/snapshots/store-of.ts';
 import { readAgreed } from '../etcd/membership/agreed-spec.ts';
 import { readOrders } from '../etcd/membership/member-orders.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
-import type { NodeSight } from '../runtime/resources.ts';
+import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 import { toFault } from '../runtime/to-fault.ts';
 import { readControl } from './files/read-control.ts';
 
@@ -22,7 +22,7 @@ const timeoutMs = 5_000;
  * if that is shorter.
  */
 export function observeControl(
-  resources: NodeSight,
+  resources: ReadOnlyNodeResources,
   { lineage }: NodeObservers['observeControl'],
 ): Observable<NodeEvent> {
   const { clock, config, scheduler } = resources;
@@ -38,7 +38,7 @@ export function observeControl(
 }
 
 async function readBoth(
-  { own, host }: NodeSight,
+  { own, host }: ReadOnlyNodeResources,
   lineage: string,
   signal: AbortSignal,
 ): Promise<ControlReading> {
@@ -47,7 +47,7 @@ async function readBoth(
   const { record } = await readOrders(own, bounds);
   const ordered = {
     memberCount: seatsOf(record),
-    etcdVersion: settingsOrdered(record).version ?? '',
+    etcdVersion: lastRequestedSettings(record).version ?? '',
   };
   const objects = await storeOf(host).openControl(signal);
   const restoredFrom = record.parent?.snapshotId;

@@ -45,7 +45,8 @@ export async function serveControl(
   server.maxConnections = mostConnections;
   try {
     const token = await writeToken(tokenPath);
-    gate = (request) => (isToken(request.token, token) ? refusalOf(notYet()) : notShown(tokenPath));
+    gate = (request) =>
+      isToken(request.token, token) ? refusalOf(notYet()) : missingTokenError(tokenPath);
     await rm(socketPath, { force: true });
     await listenPrivately(server, socketPath);
   } catch (cause) {
@@ -93,7 +94,7 @@ function refusalOf(problem: E2dError | null): ErrorAnswer | null {
   return refusal(message, { code, ...(remedy === undefined ? {} : { remedy }) });
 }
 
-function notShown(tokenPath: string): ErrorAnswer {
+function missingTokenError(tokenPath: string): ErrorAnswer {
   return refusal('the request does not show the token of this e2d', {
     remedy: `Ask with this version of e2d, as the user that it runs as or as root: the token is in ${tokenPath}.`,
     code: 'E2D_CONTROL_DENIED',

@@ -1,7 +1,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { takesNoWrites } from '../errors/disk-trouble.ts';
+import { isDiskUnwritable } from '../errors/disk-trouble.ts';
 
 /** Returns the path of the token that belongs to a control socket. */
 export function tokenPathOf(socketPath: string): string {
@@ -20,7 +20,7 @@ export async function writeToken(path: string): Promise<string> {
     await writeFile(draft, `${token}\n`, { flag: 'wx', mode: 0o600 });
   };
   await write().catch(async (problem) => {
-    if (!takesNoWrites(problem)) throw problem;
+    if (!isDiskUnwritable(problem)) throw problem;
     // Removing the token that a killed e2d left frees enough space for the new one.
     await rm(path, { force: true });
     await write();

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-export interface ShareLimits {
+export interface ConnectionLimits {
   readonly connections: number;
   /** The maximum number of connections per address or certificate. */
   readonly each: number;
@@ -11,12 +11,12 @@ export interface ShareLimits {
  * oldest connection. If the total is over the limit, the client with the most connections does. A
  * normal request takes milliseconds, so only idle connections get old.
  */
-export class FairShare {
-  readonly #limits: ShareLimits;
+export class ConnectionLimiter {
+  readonly #limits: ConnectionLimits;
   /** The open connections and their clients, oldest first. */
   readonly #open = new Map<Socket, string>();
 
-  constructor(limits: ShareLimits) {
+  constructor(limits: ConnectionLimits) {
     this.#limits = limits;
   }
 

@@ -1,4 +1,4 @@
-import type { RestoreOrder } from '../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../machines/facts.ts';
 
 /**
  * The wire `kind` of a request to copy all keys for another etcd version. Older versions of e2d
@@ -7,6 +7,6 @@ import type { RestoreOrder } from '../../machines/facts.ts';
 export const copying = 'copyKeys';
 
 /** Converts a restore request to its wire format. */
-export function orderToSend(order: RestoreOrder): object {
+export function orderToSend(order: OperatorRestoreRequest): object {
   return order.etcdVersion === undefined ? order : { ...order, kind: copying };
 }

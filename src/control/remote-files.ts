@@ -56,7 +56,7 @@ const usualLookEveryMs = 5_000;
  * Polls for replaced files, such as after a renewal, and loads them into the server. Returns a
  * function that stops the polling.
  */
-export async function takeUpRenewed(
+export async function reloadRenewedCertificates(
   server: Pick<Server, 'setSecureContext'>,
   { files, context, onTrouble, lookEveryMs = usualLookEveryMs }: RenewalOptions,
 ): Promise<() => void> {

@@ -4,10 +4,14 @@ import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { harmless } from '../errors/shown.ts';
-import { FairShare, type ShareLimits } from './fair-share.ts';
+import { ConnectionLimiter, type ConnectionLimits } from './fair-share.ts';
 import { answerOne, type ExchangeLimits, exchangeLimits } from './line-exchange.ts';
 import { type ErrorAnswer, refusal } from './refusal.ts';
-import { type RemoteControlFiles, readRemoteFiles, takeUpRenewed } from './remote-files.ts';
+import {
+  type RemoteControlFiles,
+  readRemoteFiles,
+  reloadRenewedCertificates,
+} from './remote-files.ts';
 import { type Service, serveLine } from './requests.ts';
 import { nameOf, noRole, type RemoteCaller, roleOf } from './roles.ts';
 
@@ -15,12 +19,12 @@ export interface RemoteLimits extends ExchangeLimits {
   /** The maximum duration of a connection without an accepted client certificate. */
   readonly strangerMs: number;
   /** The limits for clients without an accepted certificate, counted by address. */
-  readonly strangers: ShareLimits;
+  readonly strangers: ConnectionLimits;
   /**
    * The limits for authenticated clients, counted by certificate. Other clients cannot displace
    * them.
    */
-  readonly known: ShareLimits;
+  readonly known: ConnectionLimits;
 }
 
 const remoteLimits: RemoteLimits = {
@@ -30,7 +34,7 @@ const remoteLimits: RemoteLimits = {
   known: { connections: 64, each: 16 },
 };
 
-export const everyContext = {
+export const commonTlsOptions = {
   minVersion: 'TLSv1.2',
   // Disable session resumption, so that every connection presents its certificate.
   secureOptions: constants.SSL_OP_NO_TICKET,
@@ -69,7 +73,7 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
   const limits = { ...remoteLimits, ...options.limits };
   const server = createServer({
     ...(await readRemoteFiles(files)),
-    ...everyContext,
+    ...commonTlsOptions,
     requestCert: true,
     // `admit` does this check instead, before serving anything, so that the client is told the
     // reason.
@@ -95,9 +99,9 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
   });
   await listen(server, { host, port });
   server.on('error', (problem) => options.onTrouble(`Remote control: ${textOf(problem)}.`));
-  const endRenewal = await takeUpRenewed(server, {
+  const endRenewal = await reloadRenewedCertificates(server, {
     ...options,
-    context: everyContext,
+    context: commonTlsOptions,
     onTrouble: (sentence) => options.onTrouble(`Remote control ${sentence}`),
   });
   const address = server.address();
@@ -138,14 +142,14 @@ export function admit(socket: TLSSocket): RemoteCaller | ErrorAnswer {
 
 /** Tracks open connections. Each counts as unauthenticated until its certificate is accepted. */
 class Door {
-  readonly #strangers: FairShare;
-  readonly #known: FairShare;
+  readonly #strangers: ConnectionLimiter;
+  readonly #known: ConnectionLimiter;
   /** The underlying TCP sockets, by remote address and port. */
   readonly #below = new Map<string, Socket>();
 
   constructor({ strangers, known }: RemoteLimits) {
-    this.#strangers = new FairShare(strangers);
-    this.#known = new FairShare(known);
+    this.#strangers = new ConnectionLimiter(strangers);
+    this.#known = new ConnectionLimiter(known);
   }
 
   enter(socket: Socket): void {

@@ -24,7 +24,7 @@ export interface RemoteCaller {
 export const organizations = { viewer: 'e2d:viewers', operator: 'e2d:operators' } as const;
 
 /** The read-only methods. All others require the operator role. */
-const forViewers: ReadonlySet<string> = new Set([
+const readOnlyMethods: ReadonlySet<string> = new Set([
   'status',
   'inspect',
   'bundle',
@@ -37,7 +37,7 @@ const forViewers: ReadonlySet<string> = new Set([
 ]);
 
 export function needsOperator(method: string): boolean {
-  return !forViewers.has(method);
+  return !readOnlyMethods.has(method);
 }
 
 /** Returns the role that a verified certificate grants, or null. */

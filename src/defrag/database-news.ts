@@ -1,12 +1,12 @@
 import type { NodeContext } from '../../machines/context.ts';
 import type { PrefixUse, SpaceOutcome } from '../../machines/defrag/outcomes.ts';
-import { isComfortable, scarceRoom, writesAreRefused } from '../../machines/defrag/quota.ts';
-import { inSeries } from '../../machines/in-series.ts';
+import { isComfortable, scarceQuotaSpace, writesAreRefused } from '../../machines/defrag/quota.ts';
+import { joinWithAnd } from '../../machines/in-series.ts';
 import { mebibytes } from '../../machines/mebibytes.ts';
 import { ownStatus } from '../../machines/member/status.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
 import { type Advice, advise, takeAction } from '../../machines/remedy.ts';
-import type { RoomReport } from '../../machines/status-report.ts';
+import type { QuotaUsageReport } from '../../machines/status-report.ts';
 import { wholeSeconds } from '../backup/reports/snapshot-status.ts';
 import { shortened } from '../errors/shown.ts';
 import { memberReports, namesOf } from '../membership/member-reports.ts';
@@ -19,7 +19,7 @@ const longestPrefix = 100;
 type Step = Pick<DriverEntry, 'atMs' | 'event' | 'snapshot'>;
 
 /** Logs on every node when etcd starts rejecting writes, and when it accepts them again. */
-export function databaseNews(): (step: Step) => readonly News[] {
+export function databaseFullLogEvents(): (step: Step) => readonly News[] {
   let seen: OwnProbe | null = null;
   let fullAtMs: number | null = null;
   /**
@@ -60,7 +60,7 @@ export function databaseNews(): (step: Step) => readonly News[] {
 }
 
 /** Logs the result of freeing space, on the node that did it. A failure is logged only once. */
-export function roomNews(): (step: Step) => readonly News[] {
+export function freeSpaceLogEvents(): (step: Step) => readonly News[] {
   let isFull = false;
   return ({ event, snapshot: { context } }) => {
     const { space } = context;
@@ -69,7 +69,7 @@ export function roomNews(): (step: Step) => readonly News[] {
     isFull = space.kind === 'full' || (isFull && space.kind !== 'made');
     if (space.kind === 'made') {
       const made = `room was made in the database: ${costInWords(space.keptRevisions)}`;
-      const scarce = scarceRoom(context);
+      const scarce = scarceQuotaSpace(context);
       const sentence = scarce === null ? made : `${made}; but ${fullSoon(scarce)}`;
       const level = scarce === null ? 'warn' : 'error';
       return [{ level, news: 'database.freed', rule: 'S14', sentence }];
@@ -95,7 +95,7 @@ export function fullOfLiveData({
   prefixes = [],
 }: Extract<SpaceOutcome, { readonly kind: 'full' }>): { readonly sentence: string } & Advice {
   return {
-    sentence: `etcd takes no writes, for its database is full: ${mebibytes(inUseBytes)} of live data fill its quota of ${mebibytes(quotaBytes)}${largestInWords(prefixes)}`,
+    sentence: `etcd takes no writes, for its database is full: ${mebibytes(inUseBytes)} of live data fill its quota of ${mebibytes(quotaBytes)}${describeLargestPrefixes(prefixes)}`,
     // The quota cannot be raised cluster-wide, because a full database rejects that write too.
     ...advise(
       takeAction('delete-keys', 'Delete keys that you do not need.'),
@@ -111,16 +111,16 @@ export function fullOfLiveData({
  * Formats `, among them about 15.0 MiB in /registry/events/ (120 keys)`. The list may be
  * incomplete.
  */
-export function largestInWords(prefixes: readonly PrefixUse[]): string {
+export function describeLargestPrefixes(prefixes: readonly PrefixUse[]): string {
   const each = prefixes.map(
     ({ prefix, bytes, keys }) =>
       `${mebibytes(bytes)} in ${shortened(prefix, longestPrefix)} (${keys === 1 ? '1 key' : `${keys} keys`})`,
   );
-  return each.length === 0 ? '' : `, among them about ${inSeries(each)}`;
+  return each.length === 0 ? '' : `, among them about ${joinWithAnd(each)}`;
 }
 
 /** Returns the problem and its remedy when live data leaves little free space. */
-function fullSoon(room: RoomReport): string {
+function fullSoon(room: QuotaUsageReport): string {
   return `${mebibytes(room.inUseBytes)} of live data take up most of the quota of ${mebibytes(room.quotaBytes)}, and a few large writes fill it again: ${remedy(room)}`;
 }
 
@@ -131,12 +131,15 @@ const fillingShare = 0.95;
  * Returns a warning if any member's database is almost full, because one full database blocks
  * writes on all. Returns null otherwise, including once it is full, which etcd reports itself.
  */
-export function fillingUp(room: RoomReport | null, context: NodeContext): string | null {
+export function almostFullWarning(
+  room: QuotaUsageReport | null,
+  context: NodeContext,
+): string | null {
   if (room === null) return null;
   const { quotaBytes } = room;
   const isFilling = (sizeBytes: number) =>
     sizeBytes >= fillingShare * quotaBytes && sizeBytes < quotaBytes;
-  const warn = (database: string, use: Omit<RoomReport, 'quotaBytes'>) =>
+  const warn = (database: string, use: Omit<QuotaUsageReport, 'quotaBytes'>) =>
     `${database} takes up ${mebibytes(use.sizeBytes)} of its quota of ${mebibytes(quotaBytes)}, and once it is full etcd refuses every write: ${remedy({ ...use, quotaBytes })}`;
   if (isFilling(room.sizeBytes)) return warn('the database', room);
   const [fullest] = memberReports(context, 0)
@@ -154,14 +157,14 @@ export function fillingUp(room: RoomReport | null, context: NodeContext): string
  * Returns a warning if the database is within its quota, but most of that is in use. Every node
  * reports its own database, whichever node last freed space in it.
  */
-export function mostlyInUse(room: RoomReport | null): string | null {
+export function highUsageWarning(room: QuotaUsageReport | null): string | null {
   if (room === null || isComfortable(room)) return null;
   const { inUseBytes, quotaBytes } = room;
   return `${mebibytes(inUseBytes)} of the database’s quota of ${mebibytes(quotaBytes)} are in use, and once it is full etcd refuses every write: ${remedy(room)}`;
 }
 
 /** Free pages also count toward the quota until defragmentation releases them. */
-function remedy({ sizeBytes, inUseBytes, quotaBytes }: RoomReport): string {
+function remedy({ sizeBytes, inUseBytes, quotaBytes }: QuotaUsageReport): string {
   if (isComfortable({ sizeBytes, inUseBytes, quotaBytes })) {
     return `"e2d defrag" gives back ${mebibytes(sizeBytes - inUseBytes)} of it, which are free`;
   }

@@ -1,24 +1,24 @@
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
-import type { RoomReport } from '../../machines/status-report.ts';
+import type { QuotaUsageReport } from '../../machines/status-report.ts';
 import type { Clock } from '../clock/clock.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { Log } from '../log/create-log.ts';
 import type { News } from '../runtime/news.ts';
-import { fillingUp } from './database-news.ts';
+import { almostFullWarning } from './database-news.ts';
 
 const lookEveryMs = { known: 30_000, unknown: 5_000 };
 
-export interface RoomWatch {
+export interface DatabaseUsageWatch {
   /**
    * Returns the size and quota from the latest check, or null if the local etcd did not respond.
    */
-  room(): RoomReport | null;
+  room(): QuotaUsageReport | null;
   stop(): void;
 }
 
 /** Checks periodically how full the databases are, and warns once when one is almost full. */
-export function watchRoom(
+export function watchDatabaseUsage(
   own: Pick<EtcdEndpoint, 'room'>,
   {
     clock,
@@ -30,19 +30,19 @@ export function watchRoom(
     /** Provides the status of the other members. */
     readonly driver: { readonly snapshot: Pick<NodeSnapshot, 'context'> };
   },
-): RoomWatch {
-  let room: RoomReport | null = null;
+): DatabaseUsageWatch {
+  let room: QuotaUsageReport | null = null;
   let wasFilling = false;
   const look = async (signal: AbortSignal) => {
     const seen = await own.room({ signal }).catch(() => null);
     signal.throwIfAborted();
     room = seen;
-    const sentence = fillingUp(room, driver.snapshot.context);
+    const sentence = almostFullWarning(room, driver.snapshot.context);
     const news: News['news'] = 'database.filling';
     if (sentence !== null && !wasFilling) log.warn({ news }, `${sentence.replace(/^the/, 'The')}.`);
     wasFilling = sentence !== null || (wasFilling && room === null);
     return lookEveryMs[room === null ? 'unknown' : 'known'];
   };
-  const { stop } = startLooking(look, { clock, firstAfterMs: 0 });
+  const { stop } = startPolling(look, { clock, firstAfterMs: 0 });
   return { room: () => room, stop };
 }

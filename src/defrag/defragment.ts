@@ -1,8 +1,8 @@
 import {
   type Defragmented,
   databasesOf,
-  isWorthAStall,
   type MemberDatabase,
+  shouldDefragmentAutomatically,
 } from '../../machines/defrag/defragmentation.ts';
 import { checkDefragmentationSpace, type NodeDisk } from '../../machines/defrag/disk-space.ts';
 import type { DefragmentationOutcome, Obstacle } from '../../machines/defrag/outcomes.ts';
@@ -12,15 +12,15 @@ import {
   refuseDefragmentationNow,
 } from '../../machines/preflight/defragmentation.ts';
 import { type Finding, findingText } from '../../machines/preflight/finding.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import { pause } from '../clock/pause.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { faultOf } from '../etcd/client/etcd-fault.ts';
-import { type EtcdCluster, lookAtCluster } from '../etcd/membership/hand-over.ts';
+import { type EtcdCluster, probeCluster } from '../etcd/membership/hand-over.ts';
 import { attemptLock, boundsOf, type ClusterDeps } from '../etcd/membership/locked-work.ts';
 import { type MembershipLock, releaseLock } from '../etcd/membership/membership-lock.ts';
-import { wantedReader } from '../etcd/membership/pause.ts';
-import { type Clear, giveBack, lookAtVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
+import { desiredStateReader } from '../etcd/membership/pause.ts';
+import { type Clear, giveBack, observeVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
 import { readLatest, writeLatest } from './latest-defragmentation.ts';
 
 /** How much longer than the longest stall the lock lasts if its holder dies. */
@@ -40,23 +40,23 @@ export interface DefragmentationOrder {
 }
 
 /** Returns every voter's database statistics, in defragmentation order. */
-export async function weighDatabases(
+export async function measureDatabases(
   cluster: EtcdCluster,
   signal: AbortSignal,
 ): Promise<readonly MemberDatabase[]> {
-  const seen = await lookAtCluster(cluster, signal);
+  const seen = await probeCluster(cluster, signal);
   return databasesOf(seen, await readLatest(cluster.own, { signal }));
 }
 
 /** Returns the databases that are due for automatic defragmentation, each with its blocker. */
-export async function weighFragmented(
+export async function findFragmentedDatabases(
   cluster: EtcdCluster,
   disks: readonly NodeDisk[],
   signal: AbortSignal,
 ): Promise<readonly MemberDatabase[]> {
-  const seen = await lookAtCluster(cluster, signal);
+  const seen = await probeCluster(cluster, signal);
   const databases = databasesOf(seen, await readLatest(cluster.own, { signal }));
-  return databases.filter(isWorthAStall).map((database) => {
+  return databases.filter(shouldDefragmentAutomatically).map((database) => {
     const member = seen.members.find(({ id }) => id === database.memberId);
     // Nothing is urgent here, so unknown disk space is also a reason to wait (S1).
     const [finding] = member ? checkDefragmentationSpace(member, database.inUseBytes, disks) : [];
@@ -71,8 +71,8 @@ export async function preflightDefragmentation(
 ): Promise<readonly Finding[]> {
   const bounds = boundsOf(deps);
   const { endpoint: own, endpoints, requiredSize } = deps;
-  const { clusterId, members, statuses } = await lookAtCluster({ own, endpoints }, bounds.signal);
-  const paused = await wantedReader(own, () => deps.clock.nowMs())(bounds);
+  const { clusterId, members, statuses } = await probeCluster({ own, endpoints }, bounds.signal);
+  const paused = await desiredStateReader(own, () => deps.clock.nowMs())(bounds);
   const { alarms } = await own.status(bounds);
   const evidence = {
     clusterId,
@@ -128,7 +128,7 @@ async function defragmentNext(
   const { lock } = attempt;
   const work: Work = { order, deps, lock, isUnderWay: false };
   try {
-    const seen = await lookAtVoters({ deps, lock, bounds }, refuseDefragmentationNow);
+    const seen = await observeVoters({ deps, lock, bounds }, refuseDefragmentationNow);
     if (seen.kind === 'refused') return seen;
     const voter = seen.voters.find(({ id }) => left.includes(id));
     return voter === undefined ? null : await defragmentVoter(voter, seen, work);
@@ -194,7 +194,7 @@ async function whileRenewed<T>(
     if (leaseId !== null) await endpoint.renewLease(leaseId, boundsOf(deps)).catch(() => undefined);
     return renewEveryMs;
   };
-  const renewals = startLooking(renew, { clock: deps.clock, firstAfterMs: renewEveryMs });
+  const renewals = startPolling(renew, { clock: deps.clock, firstAfterMs: renewEveryMs });
   return work().finally(() => renewals.stop());
 }
 

@@ -3,7 +3,7 @@ import { readmitClients } from '../etcd/membership/shut-out.ts';
 import { type LockRequest, lockDeps } from '../membership/lock-deps.ts';
 import type { Effects } from '../runtime/driver.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
-import { defragment, weighFragmented } from './defragment.ts';
+import { defragment, findFragmentedDatabases } from './defragment.ts';
 import { freeSpace } from './free-space.ts';
 
 /** All of these go through the local etcd. */
@@ -18,7 +18,8 @@ export function defragEffects(resources: NodeResources) {
       await readmitClients(resources.own, { signal });
       return null;
     },
-    weighDefragmentation: (_, signal) => weighFragmented(resources, disksOf(resources), signal),
+    weighDefragmentation: (_, signal) =>
+      findFragmentedDatabases(resources, disksOf(resources), signal),
     defragment: ({ memberIds, maxStallMs, ...request }, signal) =>
       defragment(depsOf(request, signal), { memberIds, maxStallMs }),
   } satisfies Partial<Effects>;

@@ -4,17 +4,17 @@ import type { MemberId } from '../../machines/facts.ts';
 import { refuseDefragmentation } from '../../machines/membership/refuse-hazard.ts';
 import { refuseRestart } from '../../machines/membership/refuse-restart.ts';
 import type { Refusal } from '../../machines/rules.ts';
-import type { RoomReport } from '../../machines/status-report.ts';
+import type { QuotaUsageReport } from '../../machines/status-report.ts';
 import { pause } from '../clock/pause.ts';
 import type { Alarm, EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { faultOf } from '../etcd/client/etcd-fault.ts';
 import { attemptLock, boundsOf, type ClusterDeps } from '../etcd/membership/locked-work.ts';
 import { releaseLock } from '../etcd/membership/membership-lock.ts';
-import { type Clear, giveBack, lookAtVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
+import { type Clear, giveBack, observeVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
 import { largestPrefixes } from './largest-prefixes.ts';
 
 /** The maximum usable fraction of the quota. Above it, the alarm would soon return. */
-const roomyShare = 0.9;
+const maxQuotaShare = 0.9;
 
 /**
  * How many recent revisions to keep for lagging watchers. The second value is tried if the first
@@ -48,16 +48,17 @@ export async function freeSpace(
 }
 
 async function attempt(deps: ClusterDeps, absentIds: readonly MemberId[]): Promise<SpaceOutcome> {
-  const first = await lookAround(deps, absentIds);
+  const first = await observeForFreeSpace(deps, absentIds);
   if (first.kind !== 'clear') return first;
-  const kept = await forgetHistory(deps, first);
+  const kept = await compactUntilSpaceIsFree(deps, first);
   if (kept === 'too-much-alive') return full(first.voters, deps);
   let lowDisk: Refusal | null = null;
   for (const { id } of first.voters) {
-    const now = await lookAround(deps, absentIds);
+    const now = await observeForFreeSpace(deps, absentIds);
     if (now.kind !== 'clear') return now;
     const voter = now.voters.find((one) => one.id === id);
-    if (voter === undefined || isRoomy(await voter.endpoint.room(boundsOf(deps)))) continue;
+    if (voter === undefined || hasQuotaHeadroom(await voter.endpoint.room(boundsOf(deps))))
+      continue;
     const refusal = await refuseOnLowDisk(voter, now, deps);
     if (refusal === null) await giveBack(voter, now, deps);
     lowDisk ??= refusal;
@@ -65,7 +66,7 @@ async function attempt(deps: ClusterDeps, absentIds: readonly MemberId[]): Promi
   if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };
   // Otherwise the first write would raise the alarm again.
   const rooms = await roomsOf(first.voters, deps);
-  if (!rooms.every(isRoomy)) return full(first.voters, deps);
+  if (!rooms.every(hasQuotaHeadroom)) return full(first.voters, deps);
   for (const alarm of await raised(deps.endpoint))
     await deps.endpoint.disarm(alarm, boundsOf(deps));
   return { kind: 'made', keptRevisions: kept, room: await fullest(first.voters, deps) };
@@ -84,7 +85,7 @@ async function full(voters: readonly Voter[], deps: ClusterDeps): Promise<SpaceO
  * Observes the cluster under its lock. Returns a blocker if a member is down or busy, because
  * working on another one would then lose quorum.
  */
-async function lookAround(
+async function observeForFreeSpace(
   deps: ClusterDeps,
   absentIds: readonly MemberId[],
 ): Promise<Clear | Obstacle> {
@@ -92,7 +93,7 @@ async function lookAround(
   const attempt = await attemptLock('free space', deps, bounds);
   if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
   const { lock } = attempt;
-  const seen = await lookAtVoters({ deps, lock, bounds }, ({ pause: _, ...evidence }) => {
+  const seen = await observeVoters({ deps, lock, bounds }, ({ pause: _, ...evidence }) => {
     // Ignore a pause, because an operator who works on a paused cluster needs writes too.
     const { statuses } = evidence;
     const members = evidence.members.filter(
@@ -108,7 +109,7 @@ async function lookAround(
  * Compacts history until there is enough space, and returns the number of revisions kept. Returns
  * null if no compaction was needed, and `too-much-alive` if even a full one is not enough.
  */
-async function forgetHistory(
+async function compactUntilSpaceIsFree(
   deps: ClusterDeps,
   { voters, revision }: Clear,
 ): Promise<number | null | 'too-much-alive'> {
@@ -118,12 +119,12 @@ async function forgetHistory(
     await deps.endpoint.compact(revision - kept, { signal: deps.signal });
     for (let look = 1; look <= compactionLooks; look += 1) {
       await pause(betweenLooksMs, deps.clock, boundsOf(deps).signal);
-      await countAnew(deps);
+      await forceSpaceRecount(deps);
       if (isComfortable(await fullest(voters, deps))) return kept;
     }
   }
   const { inUseBytes, quotaBytes } = await fullest(voters, deps);
-  return inUseBytes <= roomyShare * quotaBytes ? 0 : 'too-much-alive';
+  return inUseBytes <= maxQuotaShare * quotaBytes ? 0 : 'too-much-alive';
 }
 
 /**
@@ -131,7 +132,7 @@ async function forgetHistory(
  * database rejects keys but still writes alarms, so the alarm is disarmed and raised again. Any put
  * in between would also raise it.
  */
-async function countAnew(deps: ClusterDeps): Promise<void> {
+async function forceSpaceRecount(deps: ClusterDeps): Promise<void> {
   for (const alarm of await raised(deps.endpoint)) {
     await deps.endpoint.disarm(alarm, boundsOf(deps));
     await deps.endpoint.raise(alarm, boundsOf(deps));
@@ -139,18 +140,21 @@ async function countAnew(deps: ClusterDeps): Promise<void> {
 }
 
 /** Returns the usage of the member that uses the largest fraction of its quota. */
-async function fullest(voters: readonly Voter[], deps: ClusterDeps): Promise<RoomReport> {
+async function fullest(voters: readonly Voter[], deps: ClusterDeps): Promise<QuotaUsageReport> {
   const rooms = await roomsOf(voters, deps);
-  const shareOf = ({ inUseBytes, quotaBytes }: RoomReport) => inUseBytes / quotaBytes;
+  const shareOf = ({ inUseBytes, quotaBytes }: QuotaUsageReport) => inUseBytes / quotaBytes;
   return rooms.reduce((a, b) => (shareOf(b) > shareOf(a) ? b : a));
 }
 
-function roomsOf(voters: readonly Voter[], deps: ClusterDeps): Promise<readonly RoomReport[]> {
+function roomsOf(
+  voters: readonly Voter[],
+  deps: ClusterDeps,
+): Promise<readonly QuotaUsageReport[]> {
   return Promise.all(voters.map(({ endpoint }) => endpoint.room(boundsOf(deps))));
 }
 
-function isRoomy({ sizeBytes, quotaBytes }: RoomReport): boolean {
-  return sizeBytes <= roomyShare * quotaBytes;
+function hasQuotaHeadroom({ sizeBytes, quotaBytes }: QuotaUsageReport): boolean {
+  return sizeBytes <= maxQuotaShare * quotaBytes;
 }
 
 async function raised(endpoint: EtcdEndpoint): Promise<readonly Alarm[]> {

@@ -29,7 +29,7 @@ export interface Clear extends Pick<MembersObservation, 'members' | 'statuses'> 
 }
 
 /** Observes the cluster under its lock, and checks whether a member may be taken out of service. */
-export async function lookAtVoters(
+export async function observeVoters(
   { deps, lock, bounds }: LockedWork<ClusterDeps>,
   refuse: (evidence: ClusterEvidence) => Refusal | null,
 ): Promise<Clear | Extract<Obstacle, { readonly kind: 'refused' }>> {

@@ -32,7 +32,7 @@ export async function largestPrefixes(
     read: (from, limit) => store.keySizes({ from, limit }, bounds),
     bytesOf: ({ bytes }) => bytes,
     mostKeys,
-    skip: (from) => skipAlike(from, { store, sums, bounds }),
+    skip: (from) => skipSampledPrefix(from, { store, sums, bounds }),
   });
   for await (const page of pages) {
     for (const one of page) {
@@ -55,7 +55,7 @@ interface Walk {
 }
 
 /** Returns the key to continue from, skipping the rest of a prefix that has been sampled enough. */
-async function skipAlike(from: Buffer, { store, sums, bounds }: Walk): Promise<Buffer> {
+async function skipSampledPrefix(from: Buffer, { store, sums, bounds }: Walk): Promise<Buffer> {
   const { prefix = '', bytes = 0, keys = 0 } = sums.latest ?? {};
   // A key that is not valid UTF-8 does not really have its decoded prefix.
   const isBelow = from.subarray(0, Buffer.byteLength(prefix)).equals(Buffer.from(prefix));

@@ -1,7 +1,7 @@
 import {
   type Defragmented,
   type LatestDefragmentation,
-  measuredPace,
+  measuredDefragSpeed,
 } from '../../machines/defrag/defragmentation.ts';
 import type { MemberId } from '../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
@@ -37,7 +37,7 @@ export async function writeLatest(
   done: Defragmented,
   bounds: CallOptions,
 ): Promise<void> {
-  const pace = measuredPace(done);
+  const pace = measuredDefragSpeed(done);
   const { memberId, sizeBytes } = done;
   try {
     const leaseId = await etcd.grantLease(rememberedSeconds, bounds);

@@ -5,10 +5,10 @@ const deepest = 4;
 /** How many of the largest prefixes are kept for each depth. */
 const keptOfDepth = 8;
 /** A prefix is narrowed to a longer one that holds at least this fraction of its data. */
-const mostOfIt = 0.8;
+const dominantShare = 0.8;
 /** Prefixes with a smaller fraction of all data are not reported. */
-const tellingShare = 0.1;
-const toldPrefixes = 3;
+const minReportedShare = 0.1;
+const maxReportedPrefixes = 3;
 
 /**
  * Sums key sizes by prefix. Keys must be added in sorted order. A prefix is then complete when the
@@ -44,8 +44,8 @@ export class PrefixSums {
     for (const [depth, sum] of this.#open.entries()) this.#keep(sum, depth);
     const [shortest = []] = this.#largest;
     return shortest
-      .filter(({ bytes }) => bytes >= tellingShare * this.#bytes)
-      .slice(0, toldPrefixes)
+      .filter(({ bytes }) => bytes >= minReportedShare * this.#bytes)
+      .slice(0, maxReportedPrefixes)
       .map((sum) => this.#narrowed(sum));
   }
 
@@ -59,7 +59,7 @@ export class PrefixSums {
   /** Returns the longest prefix under this one that still holds most of its data. */
   #narrowed(sum: PrefixUse): PrefixUse {
     const isMostOfIt = ({ prefix, bytes }: PrefixUse) =>
-      prefix.startsWith(sum.prefix) && bytes >= mostOfIt * sum.bytes;
+      prefix.startsWith(sum.prefix) && bytes >= dominantShare * sum.bytes;
     return this.#largest.flat().findLast(isMostOfIt) ?? sum;
   }
 }

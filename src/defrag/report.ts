@@ -2,7 +2,7 @@ import type { NodeContext } from '../../machines/context.ts';
 import { databaseUse, isFragmented } from '../../machines/defrag/defragmentation.ts';
 import type { DefragmentationFacts } from '../../machines/defrag/facts.ts';
 import type { DefragmentationOutcome } from '../../machines/defrag/outcomes.ts';
-import { inSeries } from '../../machines/in-series.ts';
+import { joinWithAnd } from '../../machines/in-series.ts';
 import { mebibytes } from '../../machines/mebibytes.ts';
 import { formatDuration } from '../config/durations.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
@@ -12,7 +12,7 @@ import { skippedDefragmentations } from './disk-space.ts';
 type Step = Pick<DriverEntry, 'event' | 'snapshot' | 'effects'>;
 
 /** Logs the start and end of each defragmentation, on the node that runs it. */
-export function defragmentationNews(): (step: Step) => readonly News[] {
+export function defragmentationLogEvents(): (step: Step) => readonly News[] {
   let told: string | null = null;
   return ({ event, snapshot: { context }, effects }) => {
     const { defragmentation } = context;
@@ -38,7 +38,7 @@ function begun({ databases }: DefragmentationFacts): string {
 function freeIn({ databases }: Pick<DefragmentationFacts, 'databases'>): string {
   const freeBytes = databases.map(({ sizeBytes, inUseBytes }) => sizeBytes - inUseBytes);
   const most = mebibytes(Math.max(...freeBytes));
-  const names = inSeries(databases.map(({ name }) => name));
+  const names = joinWithAnd(databases.map(({ name }) => name));
   return databases.length === 1
     ? `${most} of the database of ${names} are free`
     : `up to ${most} of the databases of ${names} are free`;
@@ -49,14 +49,17 @@ function ended({ members, obstacle }: DefragmentationOutcome): News {
     ({ name, sizeBytes, laterBytes, stallMs, expectedMs }) =>
       `${name} from ${mebibytes(sizeBytes)} to ${mebibytes(laterBytes)} in ${formatDuration(stallMs)} (expected: ${formatDuration(expectedMs)})`,
   );
-  const done = each.length === 0 ? [] : [`databases were defragmented: ${inSeries(each)}`];
-  const held = obstacle === undefined ? [] : [`the others wait: ${obstacleInWords(obstacle)}`];
+  const done = each.length === 0 ? [] : [`databases were defragmented: ${joinWithAnd(each)}`];
+  const held =
+    obstacle === undefined ? [] : [`the others wait: ${describeDefragBlocker(obstacle)}`];
   const sentence = [...done, ...held].join('; ') || 'no database had to be defragmented any more';
   return { level: 'info', news: 'database.defragmented', sentence };
 }
 
 /** Returns a clause that explains why a defragmentation has not started or has stopped. */
-export function obstacleInWords(obstacle: NonNullable<DefragmentationOutcome['obstacle']>): string {
+export function describeDefragBlocker(
+  obstacle: NonNullable<DefragmentationOutcome['obstacle']>,
+): string {
   switch (obstacle.kind) {
     case 'busy':
       return `${obstacle.holder} changes or restarts a member, or is at this very work`;

@@ -36,14 +36,14 @@ export interface Asked<T> {
  * Sends one JSON request. Rejects with `E2D_DISCOVERY` if the service denies access, is overloaded
  * or sends an invalid response, because an unknown list must not count as empty (S1).
  */
-export async function askService<T>(url: string, asked: Asked<T>): Promise<T> {
-  const answer = await askIfThere(url, asked);
+export async function requestJson<T>(url: string, asked: Asked<T>): Promise<T> {
+  const answer = await requestJsonOrNull(url, asked);
   if (answer !== null) return answer;
   throw unusable(`${asked.service} answers 404.`);
 }
 
-/** Like `askService`, but resolves to null for a 404. */
-export async function askIfThere<T>(url: string, asked: Asked<T>): Promise<T | null> {
+/** Like `requestJson`, but resolves to null for a 404. */
+export async function requestJsonOrNull<T>(url: string, asked: Asked<T>): Promise<T | null> {
   const { service, schema, whenDenied, deniedStatus } = asked;
   const { status, text } = await sendWithinRateLimit(url, asked);
   if (status >= 200 && status < 300) {

@@ -10,8 +10,8 @@ import {
   type Instance,
   paginateDescribeInstances,
 } from '@aws-sdk/client-ec2';
-import { readAwsFilesAnew } from '../backup/store/aws-files.ts';
-import { limitAnswer } from '../backup/store/s3-answers.ts';
+import { reloadAwsConfigFiles } from '../backup/store/aws-files.ts';
+import { limitResponseBody } from '../backup/store/s3-answers.ts';
 import { reasonOf } from '../backup/store/s3-errors.ts';
 import { deadline } from '../clock/deadline.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
@@ -45,8 +45,8 @@ export function byTags(argument: string): FindPeers {
         : { Name: `tag:${key}`, Values: [value] },
   );
   return async (signal) => {
-    const ec2 = new EC2Client(await optionsHere());
-    return inClients([ec2], signal, (within) => addressesOf(ec2, filters, within));
+    const ec2 = new EC2Client(await awsClientOptions());
+    return withAwsClients([ec2], signal, (within) => addressesOf(ec2, filters, within));
   };
 }
 
@@ -56,9 +56,9 @@ export function byTags(argument: string): FindPeers {
  */
 export function byAutoScalingGroup(): FindPeers {
   return async (signal) => {
-    const options = await optionsHere();
+    const options = await awsClientOptions();
     const [groups, ec2] = [new AutoScalingClient(options), new EC2Client(options)];
-    return inClients([groups, ec2], signal, async (within) => {
+    return withAwsClients([groups, ec2], signal, async (within) => {
       const own = await fromMetadata('instance-id');
       return addressesOf(ec2, [await groupFilter(own, groups, within)], within);
     });
@@ -146,8 +146,8 @@ async function instancesBy(
 }
 
 /** Returns client options with the region from the AWS provider chain, or else of this instance. */
-async function optionsHere(): Promise<typeof clientOptions & { readonly region?: string }> {
-  await readAwsFilesAnew();
+async function awsClientOptions(): Promise<typeof clientOptions & { readonly region?: string }> {
+  await reloadAwsConfigFiles();
   const client = new EC2Client({});
   try {
     await client.config.region();
@@ -215,7 +215,7 @@ function explained(problem: unknown): E2dError {
 }
 
 /** Runs `work` with time and response size limits, and then destroys the clients. */
-async function inClients<T>(
+async function withAwsClients<T>(
   clients: readonly (EC2Client | AutoScalingClient)[],
   signal: AbortSignal,
   work: (within: AbortSignal) => Promise<T>,
@@ -224,7 +224,7 @@ async function inClients<T>(
     const handle = config.requestHandler.handle.bind(config.requestHandler);
     config.requestHandler.handle = async (request, options) => {
       const answer = await handle(request, options);
-      limitAnswer(answer.response);
+      limitResponseBody(answer.response);
       return answer;
     };
   }
@@ -250,8 +250,8 @@ export async function areTerminated(
   instances: readonly string[],
   abortSignal: AbortSignal,
 ): Promise<boolean> {
-  const client = new EC2Client(await optionsHere());
-  return inClients([client], abortSignal, async (within) => {
+  const client = new EC2Client(await awsClientOptions());
+  return withAwsClients([client], abortSignal, async (within) => {
     const found = await instancesBy(client, [withIds(instances)], within);
     const terminated = found.filter(({ State }) => State?.Name === 'terminated');
     return instances.every((id) => terminated.some(({ InstanceId }) => InstanceId === id));

@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import { askService } from './ask-service.ts';
+import { requestJson } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 import { type Label, parseLabels } from './labels.ts';
 
 /** The base URLs of the instance metadata service and the Resource Manager. */
-export interface AzurePlaces {
+export interface AzureUrls {
   readonly metadata: string;
   readonly management: string;
 }
@@ -33,14 +33,11 @@ const pageSchema = z.object({
  * Finds the private addresses of this subscription's network interfaces that have all of these
  * tags. It authenticates with the machine's managed identity.
  */
-export function byInterfaceTags(
-  argument: string,
-  { metadata, management }: AzurePlaces,
-): FindPeers {
+export function byInterfaceTags(argument: string, { metadata, management }: AzureUrls): FindPeers {
   const tags = parseLabels(argument);
   return async (signal) => {
     const here = <T>(path: string, schema: z.ZodType<T>, deniedStatus?: number) =>
-      askService(`${metadata}/metadata/${path}`, {
+      requestJson(`${metadata}/metadata/${path}`, {
         service: 'The metadata service of Azure',
         schema,
         headers: { metadata: 'true' },
@@ -62,7 +59,7 @@ export function byInterfaceTags(
       let url: string | undefined = `${management}${list}?api-version=2023-09-01`;
       url !== undefined;
     ) {
-      const page: z.infer<typeof pageSchema> = await askService(url, {
+      const page: z.infer<typeof pageSchema> = await requestJson(url, {
         service: 'Azure',
         schema: pageSchema,
         headers: { authorization: `Bearer ${token}` },

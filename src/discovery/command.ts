@@ -59,7 +59,7 @@ function outputOf(command: string, stopped: AbortSignal): Promise<string> {
   });
   return new Promise<string>((resolve, reject) => {
     const cutShort = (problem: string) => {
-      endGroup(child);
+      killProcessGroup(child);
       reject(unusable(problem));
     };
     const chunks: Buffer[] = [];
@@ -82,7 +82,7 @@ function outputOf(command: string, stopped: AbortSignal): Promise<string> {
 }
 
 /** The shell leads its own process group, so the group id is its pid. */
-function endGroup({ pid, stdout }: ChildProcess): void {
+function killProcessGroup({ pid, stdout }: ChildProcess): void {
   stdout?.destroy();
   if (pid === undefined) return;
   try {

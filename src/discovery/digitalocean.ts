@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { E2dError } from '../errors/e2d-error.ts';
-import { askService } from './ask-service.ts';
+import { requestJson } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 
 /** The base URLs of the droplet metadata service and the API. */
-export interface DigitalOceanPlaces {
+export interface DigitalOceanUrls {
   readonly metadata: string;
   readonly api: string;
 }
@@ -34,7 +34,7 @@ const pageSchema = z.object({
 export function byDropletTags(
   argument: string,
   token: string | null,
-  { metadata, api }: DigitalOceanPlaces,
+  { metadata, api }: DigitalOceanUrls,
 ): FindPeers {
   return async (signal) => {
     const [first = '', ...others] =
@@ -57,7 +57,7 @@ export function byDropletTags(
 }
 
 async function ownTags(metadata: string, signal: AbortSignal): Promise<readonly string[]> {
-  const { tags = [] } = await askService(`${metadata}/metadata/v1.json`, {
+  const { tags = [] } = await requestJson(`${metadata}/metadata/v1.json`, {
     service: 'The metadata service of DigitalOcean',
     schema: dropletSchema,
     headers: {},
@@ -74,7 +74,7 @@ async function ownTags(metadata: string, signal: AbortSignal): Promise<readonly 
 }
 
 function pageAt(url: string, token: string | null, signal: AbortSignal) {
-  return askService(url, {
+  return requestJson(url, {
     service: 'DigitalOcean',
     schema: pageSchema,
     headers: { authorization: `Bearer ${token ?? ''}` },

@@ -1,5 +1,5 @@
 import type { Clock } from '../clock/clock.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import { hostPort, parseAddress } from '../config/address.ts';
 import type { DiscoveryMethod } from '../config/discovery.ts';
 import { textWithRemedy } from '../errors/e2d-error.ts';
@@ -38,7 +38,7 @@ export interface DiscoveryWatch {
 export function followDiscovery(parts: DiscoveryParts): DiscoveryWatch {
   const sources = parts.methods.map((method) => new Source(method, parts));
   const watches = sources.map((source) =>
-    startLooking(
+    startPolling(
       async (signal) => {
         const pauseMs = await source.look(signal);
         parts.onFound([...new Set(sources.flatMap(({ found }) => found))]);

@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { E2dError } from '../errors/e2d-error.ts';
-import { askService } from './ask-service.ts';
+import { requestJson } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 import { parseLabels } from './labels.ts';
 
 /** The base URLs of the instance metadata server and Compute Engine. */
-export interface GooglePlaces {
+export interface GoogleCloudUrls {
   readonly metadata: string;
   readonly compute: string;
 }
@@ -41,13 +41,16 @@ const pageSchema = z.object({
  * Finds the instances of this project that have all of these labels. It authenticates with the
  * instance's service account.
  */
-export function byInstanceLabels(argument: string, { metadata, compute }: GooglePlaces): FindPeers {
+export function byInstanceLabels(
+  argument: string,
+  { metadata, compute }: GoogleCloudUrls,
+): FindPeers {
   const filter = parseLabels(argument)
     .map(({ key, value }) => `labels.${key}${value === undefined ? ':*' : `="${value}"`}`)
     .join(' AND ');
   return async (signal) => {
     const here = <T>(what: string, schema: z.ZodType<T>, deniedStatus?: number) =>
-      askService(`${metadata}/computeMetadata/v1/${what}`, {
+      requestJson(`${metadata}/computeMetadata/v1/${what}`, {
         service: 'The metadata server of Google Cloud',
         schema,
         headers: { 'metadata-flavor': 'Google' },
@@ -67,7 +70,7 @@ export function byInstanceLabels(argument: string, { metadata, compute }: Google
     const found: string[] = [];
     for (let pageToken: string | undefined = ''; pageToken !== undefined; ) {
       const query = new URLSearchParams({ filter, ...(pageToken && { pageToken }) });
-      const page: z.infer<typeof pageSchema> = await askService(
+      const page: z.infer<typeof pageSchema> = await requestJson(
         `${compute}/compute/v1/projects/${projectId}/aggregated/instances?${query}`,
         {
           service: 'Compute Engine',
@@ -80,7 +83,7 @@ export function byInstanceLabels(argument: string, { metadata, compute }: Google
         },
       );
       for (const [zone, { instances = [], warning }] of Object.entries(page.items ?? {})) {
-        if (warning?.code === 'UNREACHABLE') throw halfAnswer(zone);
+        if (warning?.code === 'UNREACHABLE') throw unreachableZoneError(zone);
         found.push(
           ...instances.flatMap(({ networkInterfaces: [first] }) => first?.networkIP ?? []),
         );
@@ -98,7 +101,7 @@ function isRateLimitError(body: unknown): boolean {
 }
 
 /** The instances in an unreachable zone would be missing from the list (S1). */
-function halfAnswer(zone: string): E2dError {
+function unreachableZoneError(zone: string): E2dError {
   return new E2dError(`Compute Engine cannot tell of the instances in ${zone} now.`, {
     code: 'E2D_DISCOVERY',
     remedy: 'e2d retries automatically.',

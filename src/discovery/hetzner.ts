@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { askService } from './ask-service.ts';
+import { requestJson } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 
 const service = 'https://api.hetzner.cloud';
@@ -37,7 +37,7 @@ export function byServerLabels(
         per_page: '50',
         page: `${page}`,
       });
-      const { servers, meta }: z.infer<typeof pageSchema> = await askService(
+      const { servers, meta }: z.infer<typeof pageSchema> = await requestJson(
         `${baseUrl}/v1/servers?${query}`,
         {
           service: 'Hetzner Cloud',

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { z } from 'zod';
-import { type Asked, askIfThere, askService } from './ask-service.ts';
+import { type Asked, requestJson, requestJsonOrNull } from './ask-service.ts';
 import { type ApiServer, readKubeconfig } from './kubeconfig.ts';
 
-export interface KubernetesPlace {
+export interface KubernetesEnvironment {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Overrides the default service account directory. */
   readonly accountDir?: string;
@@ -25,7 +25,7 @@ export interface KubernetesApi {
  * describes the required permission, for error messages.
  */
 export async function kubernetesApi(
-  place: KubernetesPlace,
+  place: KubernetesEnvironment,
   { may, signal }: { readonly may: string; readonly signal: AbortSignal },
 ): Promise<KubernetesApi> {
   const { url, namespace, token, ...tls } = await apiServer(place);
@@ -41,9 +41,9 @@ export async function kubernetesApi(
   };
   return {
     namespace,
-    ask: (path, schema) => askService(`${url}${path}`, { ...access, schema }),
+    ask: (path, schema) => requestJson(`${url}${path}`, { ...access, schema }),
     find: (path, schema, sent) =>
-      askIfThere(`${url}${path}`, { ...access, schema, ...(sent && { sent }) }),
+      requestJsonOrNull(`${url}${path}`, { ...access, schema, ...(sent && { sent }) }),
   };
 }
 
@@ -52,7 +52,7 @@ const usualAccountDir = '/var/run/secrets/kubernetes.io/serviceaccount';
 async function apiServer({
   env,
   accountDir = usualAccountDir,
-}: KubernetesPlace): Promise<ApiServer> {
+}: KubernetesEnvironment): Promise<ApiServer> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = env;
   if (host === undefined) return readKubeconfig(env);
   // The token file is refreshed long before the token expires.

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { FindPeers } from './find-peers.ts';
-import { type KubernetesPlace, kubernetesApi } from './kubernetes-api.ts';
+import { type KubernetesEnvironment, kubernetesApi } from './kubernetes-api.ts';
 
 const podsSchema = z.object({
   items: z.array(
@@ -22,7 +22,7 @@ const slicesSchema = z.object({
  * Finds the pods that match a label selector, including those that are not ready or are
  * terminating: `app=etcd,tier=db[,namespace=NS]`.
  */
-export function byPodLabels(argument: string, place: KubernetesPlace): FindPeers {
+export function byPodLabels(argument: string, place: KubernetesEnvironment): FindPeers {
   const { rest: labelSelector, namespace } = withNamespace(argument);
   return async (signal) => {
     const query = new URLSearchParams({ labelSelector });
@@ -39,7 +39,7 @@ export function byPodLabels(argument: string, place: KubernetesPlace): FindPeers
  * Finds the endpoints of a service, ready or not: `etcd[,namespace=NS]`. Nodes become ready only
  * after they have found each other, and they keep serving while they terminate.
  */
-export function byEndpoints(argument: string, place: KubernetesPlace): FindPeers {
+export function byEndpoints(argument: string, place: KubernetesEnvironment): FindPeers {
   const { rest: service, namespace } = withNamespace(argument);
   return async (signal) => {
     const query = new URLSearchParams({ labelSelector: `kubernetes.io/service-name=${service}` });

@@ -19,7 +19,7 @@ export type AskSource = (
   access: Omit<DiscoveryAccess, 'own'>,
 ) => Promise<readonly string[]>;
 
-export interface OwnAddressQuestion {
+export interface OwnAddressQuery {
   /** The addresses of this machine, most likely first. */
   readonly own: readonly string[];
   readonly methods: readonly DiscoveryMethod[];
@@ -37,7 +37,7 @@ export async function findOwnAddress({
   methods,
   access,
   ask = askSource,
-}: OwnAddressQuestion): Promise<string | null> {
+}: OwnAddressQuery): Promise<string | null> {
   const isAwaited = methods.some(hasTwoNetworks);
   // In those clouds, even a single address is checked: the second network may come up late at boot.
   if (own.length < 2 && !isAwaited) return null;
@@ -50,17 +50,18 @@ export async function findOwnAddress({
   if (!isAwaited) return null;
   const reasons = answers.flatMap((one, index) => {
     const source = sources[index];
-    const isMissed = one.status === 'rejected' && source !== undefined && hasTwoNetworks(source);
-    return isMissed ? textWithRemedy(one.reason) : [];
+    const isKnownSnapshotMissing =
+      one.status === 'rejected' && source !== undefined && hasTwoNetworks(source);
+    return isKnownSnapshotMissing ? textWithRemedy(one.reason) : [];
   });
-  throw notTold(reasons[0] ?? `it finds none of ${own.join(', ')}.`);
+  throw ownAddressUnknownError(reasons[0] ?? `it finds none of ${own.join(', ')}.`);
 }
 
 function hasTwoNetworks({ name }: DiscoveryMethod): boolean {
   return withTwoNetworks.includes(name);
 }
 
-function notTold(problem: string): E2dError {
+function ownAddressUnknownError(problem: string): E2dError {
   const sentence = `--peer-discovery does not tell at which of its addresses the others look for this machine; --host can say it: ${problem}`;
   return new E2dError(sentence, { code: 'E2D_NOT_READY' });
 }

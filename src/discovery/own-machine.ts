@@ -1,12 +1,12 @@
 import type { CloudPlace } from '../../machines/probe-facts.ts';
 import type { Clock } from '../clock/clock.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import type { DiscoveryMethod } from '../config/discovery.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import type { Log } from '../log/create-log.ts';
 
 /** Node startup waits for at most this many attempts. */
-const questionsAtStart = 3;
+const attemptsAtStartup = 3;
 const pauses = { firstMs: 1_000, longestMs: 60_000 };
 
 interface Parts {
@@ -64,7 +64,7 @@ export class OwnMachine {
   constructor(ask: AskCloud, { clock, log }: Parts) {
     this.#ask = ask;
     this.#log = log;
-    this.stop = startLooking(() => this.#look(), { clock, firstAfterMs: 0 }).stop;
+    this.stop = startPolling(() => this.#look(), { clock, firstAfterMs: 0 }).stop;
   }
 
   /** Polls once, and returns the delay before the next poll. */
@@ -83,7 +83,7 @@ export class OwnMachine {
       this.#problem = problem;
     }
     this.#asked += 1;
-    if (this.#problem === null || this.#asked === questionsAtStart) this.onSettled();
+    if (this.#problem === null || this.#asked === attemptsAtStartup) this.onSettled();
     return Math.min(pauses.firstMs * 2 ** (this.#asked - 1), pauses.longestMs);
   }
 

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import type { Clock } from '../clock/clock.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { leftoverRemover } from '../etcd/data-dir/defrag-leftovers.ts';
 import type { Log } from '../log/create-log.ts';
 import { freeBytesIn } from '../preflight/free-space.ts';
-import { tellOnce } from '../runtime/tell-once.ts';
+import { throttledLogger } from '../runtime/tell-once.ts';
 
 const checkEveryMs = 3_000;
 
@@ -25,7 +25,7 @@ export class DiskWatch {
 
   start(clock: Clock, log: Pick<Log, 'warn'>): { readonly stop: () => void } {
     const removeLeftovers = leftoverRemover(this.#dataDir);
-    const warnOnce = tellOnce((message) => log.warn(message), clock);
+    const warnOnce = throttledLogger((message) => log.warn(message), clock);
     const check = async () => {
       try {
         for (const path of await removeLeftovers(clock.wallTime())) {
@@ -37,7 +37,7 @@ export class DiskWatch {
       this.#freeBytes = await this.#measure();
       return checkEveryMs;
     };
-    return startLooking(check, { clock, firstAfterMs: 0 });
+    return startPolling(check, { clock, firstAfterMs: 0 });
   }
 
   #measure(): Promise<number | null> {

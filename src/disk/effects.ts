@@ -1,5 +1,5 @@
 import type { Effects } from '../runtime/driver.ts';
-import { type NodeResources, trackUnderWay } from '../runtime/resources.ts';
+import { type NodeResources, trackPendingWork } from '../runtime/resources.ts';
 import { expireMovedAside } from './expire-moved-aside.ts';
 import { rememberReach } from './remember-reach.ts';
 
@@ -7,7 +7,7 @@ export function diskEffects(resources: NodeResources) {
   const { host } = resources;
   return {
     writeIdentity: async ({ identity }) => {
-      await trackUnderWay(resources, host.writeIdentity(identity));
+      await trackPendingWork(resources, host.writeIdentity(identity));
       return identity;
     },
     moveDataAside: async ({ cause }) => ({ movedTo: await host.moveDataAside(cause) }),

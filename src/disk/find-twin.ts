@@ -1,5 +1,5 @@
 import type { HostSurvey } from '../../machines/disk-facts.ts';
-import { isEverybodys, isSameAddress } from '../../machines/quorum.ts';
+import { isLoopbackPeerUrl, isSameAddress } from '../../machines/quorum.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
@@ -11,7 +11,7 @@ const answersWithinMs = 1_000;
  * This is checked only for a single-member cluster whose recorded address differs from this
  * machine's. In larger clusters, the other members detect it.
  */
-export async function withTwin(
+export async function withDuplicateMember(
   survey: HostSurvey,
   { urls }: Pick<NodeConfig, 'urls'>,
   endpoints: Pick<EndpointPool, 'at'>,
@@ -19,7 +19,7 @@ export async function withTwin(
   const { data } = survey;
   if (data.kind !== 'readable' || data.member === null) return survey;
   const { listedAt, members = [], member } = data;
-  if (listedAt === undefined || members.length !== 1 || isEverybodys(listedAt)) return survey;
+  if (listedAt === undefined || members.length !== 1 || isLoopbackPeerUrl(listedAt)) return survey;
   if (isSameAddress(listedAt, urls.peerAdvertise)) return survey;
   const runsAt = clientUrlAt(hostOf(listedAt), urls.clientAdvertise);
   if (runsAt === urls.clientAdvertise) return survey;

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { DataOwner, LogReach } from '../../machines/disk-facts.ts';
 import { isSameMember } from '../../machines/lifecycle/older-copy.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import { takesNoWrites } from '../errors/disk-trouble.ts';
+import { isDiskUnwritable } from '../errors/disk-trouble.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { jsonOrNull } from '../errors/json-or-null.ts';
 import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
@@ -240,7 +240,8 @@ export async function dataDirBefore(
   const own = await realPathOf(dataDir);
   for (const { mark, path: rememberedIn } of await marksOf(env)) {
     const { dataDir: other, reach, peerUrl: before } = mark;
-    if (before === null || reach === null || other === own || !mayBeOne(before, peerUrl)) continue;
+    if (before === null || reach === null || other === own || !mayBeSameNode(before, peerUrl))
+      continue;
     if (!(await isThere(join(other, 'member')))) continue;
     if (before !== peerUrl && (await isEtcdOn(other))) continue;
     return { dataDir: other, peerUrl: before, rememberedIn };
@@ -252,7 +253,7 @@ export async function dataDirBefore(
  * Checks whether one node could have had both peer URLs. In trials and tests, many nodes share a
  * machine and each has its own loopback address.
  */
-function mayBeOne(before: string, now: string): boolean {
+function mayBeSameNode(before: string, now: string): boolean {
   const [a, b] = [new URL(before).hostname, new URL(now).hostname];
   return a === b || !(a.startsWith('127.') || b.startsWith('127.'));
 }
@@ -319,7 +320,7 @@ async function changeMark(place: MarkPlace, changes: Changes): Promise<string> {
       await writeFileAtomically(path, text).catch((problem) => writeInPlace(path, text, problem));
     } catch (problem) {
       // Try another disk. Without any marker, an older copy of the data could vote (S2).
-      if (!takesNoWrites(problem)) throw problem;
+      if (!isDiskUnwritable(problem)) throw problem;
       trouble ??= problem;
       continue;
     }
@@ -337,7 +338,7 @@ async function changeMark(place: MarkPlace, changes: Changes): Promise<string> {
  * damage it, but a stale marker would let an older copy of the disk vote (S2).
  */
 async function writeInPlace(path: string, text: string, problem: unknown): Promise<void> {
-  if (!takesNoWrites(problem)) throw problem;
+  if (!isDiskUnwritable(problem)) throw problem;
   const file = await open(path, 'r+').catch(() => {
     throw problem;
   });

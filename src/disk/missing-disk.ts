@@ -29,7 +29,7 @@ export interface MissingDisk {
 export async function findMissingDisk(path: string, place: MarkPlace): Promise<MissingDisk | null> {
   const mark = await readMark(place);
   const markPath = mark && (await markPathOf(place));
-  return findDiskMissed(path, mark && markPath ? [{ mark, path: markPath }] : []);
+  return findMissingDiskByMarks(path, mark && markPath ? [{ mark, path: markPath }] : []);
 }
 
 /**
@@ -40,11 +40,11 @@ export async function findMissingStateDisk(
   stateDir: string,
   env: MarkPlace['env'],
 ): Promise<MissingDisk | null> {
-  return findDiskMissed(stateDir, await marksOf(env));
+  return findMissingDiskByMarks(stateDir, await marksOf(env));
 }
 
 /** Finds a path's missing disk using `/etc/fstab` and these markers, or returns null. */
-export async function findDiskMissed(
+export async function findMissingDiskByMarks(
   path: string,
   marks: readonly FoundMark<DiskMark>[],
 ): Promise<MissingDisk | null> {
@@ -65,7 +65,7 @@ export async function findDiskMissed(
     }
     // In a container the path is always a mount. Without the disk, it is the underlying directory.
     const isOfData = mark.isApart && isAtOrAbove(mark.dataDir, real);
-    if (isOfData && (await areTogether(mark.dataDir, markPath))) {
+    if (isOfData && (await areOnSameDevice(mark.dataDir, markPath))) {
       return {
         problem: `${path} was on a disk of its own, and is on that of ${markPath} now`,
         remedy,
@@ -75,7 +75,7 @@ export async function findDiskMissed(
   return null;
 }
 
-async function areTogether(path: string, other: string): Promise<boolean> {
+async function areOnSameDevice(path: string, other: string): Promise<boolean> {
   const [one, two] = await Promise.all([path, other].map((at) => stat(at).catch(() => null)));
   return one?.dev !== undefined && one.dev === two?.dev;
 }
@@ -88,7 +88,7 @@ export async function diskOf(
   const { mounted } = await readMounts();
   const mountPoint = mountPointOf(await realPathOf(dataDir), mounted);
   if (mountPoint === '/') return { mountPoint: null, isApart: false };
-  return { mountPoint, isApart: !(await areTogether(dataDir, markPath)) };
+  return { mountPoint, isApart: !(await areOnSameDevice(dataDir, markPath)) };
 }
 
 /** Records where the data dir is mounted, unless it is on the root file system. */
@@ -98,7 +98,7 @@ export async function rememberDisk(place: MarkPlace): Promise<void> {
   const mountPoint = mountPointOf(await realPathOf(place.dataDir), mounted);
   if (mountPoint === '/') return;
   const markPath = await writeMark(place, { mountPoint });
-  const isApart = !(await areTogether(place.dataDir, markPath));
+  const isApart = !(await areOnSameDevice(place.dataDir, markPath));
   await writeMark(place, { isApart });
 }
 
@@ -122,7 +122,7 @@ export interface DiskWait {
  * Waits for the state dir's disk to be mounted. Otherwise the identity, lock and event log would be
  * written where the mount later hides them. Returns false if `signal` aborts first.
  */
-export async function diskIsThere(
+export async function waitForDisk(
   stateDir: string,
   place: MarkPlace,
   { log, signal, onMissing }: DiskWait,

@@ -1,13 +1,16 @@
 import { distinctUntilChanged, from, map, type Observable, of, switchMap } from 'rxjs';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
-import { knownPlace, type NodeSight } from '../runtime/resources.ts';
+import { knownPlace, type ReadOnlyNodeResources } from '../runtime/resources.ts';
 import { withCheck$ } from './with-check.ts';
 
 const hostSurveyEveryMs = 1_000;
 
 /** Checks the disks repeatedly, because a disk may be mounted late or be repaired. */
-export function surveyHost(resources: NodeSight, isRejected: boolean): Observable<NodeEvent> {
+export function surveyHost(
+  resources: ReadOnlyNodeResources,
+  isRejected: boolean,
+): Observable<NodeEvent> {
   const { host, clock, scheduler } = resources;
   const check = () =>
     from(host.surveyData()).pipe(map((survey) => ({ ...survey, ...knownPlace(resources) })));

@@ -10,7 +10,7 @@ const tickMs = 1_000;
  * starts until the disk responds, because each hung one holds one of the few file I/O threads. S17:
  * time during which this process was frozen does not count.
  */
-export function patientLook(
+export function withDiskTimeout(
   look: () => Promise<HostSurvey>,
   { dataDir, clock }: { readonly dataDir: string; readonly clock: Clock },
 ): () => Promise<HostSurvey> {

@@ -17,10 +17,10 @@ import type { ChosenEtcd } from '../member/chosen-etcd.ts';
 import type { Host } from '../runtime/host.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { disputeFile } from './dispute-file.ts';
-import { withTwin } from './find-twin.ts';
+import { withDuplicateMember } from './find-twin.ts';
 import type { MarkPlace } from './machine-mark.ts';
 import { rememberDisk } from './missing-disk.ts';
-import { patientLook } from './patient-look.ts';
+import { withDiskTimeout } from './patient-look.ts';
 import type { ReachMemory } from './reach-memory.ts';
 import { unseen } from './survey-disk.ts';
 
@@ -54,7 +54,7 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
       await prepareFirstStart(identity, config);
       return writeIdentity(stateDir, identity);
     },
-    surveyData: patientLook(() => surveyHost(config, parts), { dataDir, clock }),
+    surveyData: withDiskTimeout(() => surveyHost(config, parts), { dataDir, clock }),
     async checkData(signal) {
       const { checkData } = await import('../etcd/data-dir/check-data.ts');
       return checkData(join(dataDir, 'member'), signal);
@@ -76,7 +76,7 @@ async function surveyHost(
   config: NodeConfig,
   { surveyDisk, endpoints, chosen }: DiskHostParts,
 ): Promise<HostSurvey> {
-  const survey = await withTwin(await surveyDisk(), config, endpoints);
+  const survey = await withDuplicateMember(await surveyDisk(), config, endpoints);
   const { version } = chosen;
   if (version === null) return survey;
   try {

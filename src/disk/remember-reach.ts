@@ -1,6 +1,10 @@
 import type { DataOwner } from '../../machines/disk-facts.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
-import { nextLook, type ReachLook, runningAmong } from '../../machines/lifecycle/absentees.ts';
+import {
+  nextReachProbe,
+  type ReachProbe,
+  runningAmong,
+} from '../../machines/lifecycle/absentees.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
 import { pause } from '../clock/pause.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
@@ -24,7 +28,7 @@ export async function rememberReach(
   signal: AbortSignal,
 ): Promise<never> {
   const { host, own, clock } = resources;
-  let known: ReachLook = { index: 0, missing: [], without: servedWithout };
+  let known: ReachProbe = { index: 0, missing: [], without: servedWithout };
   let told = '';
   for (;;) {
     await pause(lookEveryMs, clock, signal);
@@ -32,7 +36,7 @@ export async function rememberReach(
     if (voters.length === 0) continue;
     try {
       const { memberId, clusterId, raftAppliedIndex: index } = await own.status({ signal });
-      known = nextLook(
+      known = nextReachProbe(
         { index, voters, running: runningIn(resources, { memberId, clusterId }) },
         known,
       );

@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import type { DataOwner, HostSurvey, LogReach, OwnData } from '../../machines/disk-facts.ts';
 import type { LogEnd, MemberId } from '../../machines/facts.ts';
 import { withAbsentees } from '../../machines/lifecycle/absentees.ts';
-import { comesOf, descentOf } from '../../machines/lifecycle/ancestry.ts';
+import { descendsFrom, descentOf } from '../../machines/lifecycle/ancestry.ts';
 import { type Readable, withLastMember, withReach } from '../../machines/lifecycle/older-copy.ts';
-import { isEverybodys } from '../../machines/quorum.ts';
+import { isLoopbackPeerUrl } from '../../machines/quorum.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { shellWord } from '../errors/shown.ts';
@@ -14,7 +14,7 @@ import { readDatabaseEnd } from '../etcd/data-dir/database-end.ts';
 import { readDatabaseMembers, readRemovedMembers } from '../etcd/data-dir/database-members.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
 import { readLoggedAddresses } from '../etcd/data-dir/logged-addresses.ts';
-import { surveyDataDir } from '../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../etcd/data-dir/own-data.ts';
 import { findHoleIndex } from '../etcd/data-dir/wal-hole.ts';
 import { isEtcdOn } from '../etcd/process/adopt.ts';
 import { occupiedAddress } from '../etcd/process/occupied-address.ts';
@@ -87,7 +87,7 @@ export function diskSurvey(
   /** S1: reports an empty data dir as `unknown` while the node's data is still in another one. */
   async function beganElsewhere(survey: HostSurvey): Promise<HostSurvey> {
     const peerUrl = urls.peerAdvertise;
-    const before = isEverybodys(peerUrl) ? null : await dataDirBefore(place, peerUrl);
+    const before = isLoopbackPeerUrl(peerUrl) ? null : await dataDirBefore(place, peerUrl);
     if (before === null) return survey;
     const isSame = before.peerUrl === peerUrl;
     return unseen({
@@ -101,7 +101,7 @@ export function diskSurvey(
     try {
       const missing = await findMissingDisk(dataDir, place);
       if (missing !== null) return unseen({ kind: 'unknown', ...missing });
-      const survey = await compared(await surveyDataDir(dataDir));
+      const survey = await compared(await inspectDataDir(dataDir));
       const lostAddress = await findLostAddress();
       if (lostAddress !== null) return { ...survey, lostAddress };
       const occupied = await occupiedAddress([...urls.clientListen, ...urls.peerListen]);
@@ -120,7 +120,9 @@ export function diskSurvey(
  */
 async function isPast({ lineage }: LogReach, stateDir: string): Promise<boolean> {
   const identity = await readIdentity(stateDir).catch(() => null);
-  return lineage !== undefined && identity !== null && comesOf(descentOf(identity), { lineage });
+  return (
+    lineage !== undefined && identity !== null && descendsFrom(descentOf(identity), { lineage })
+  );
 }
 
 async function readContent(

@@ -13,7 +13,7 @@ import {
 import type { HostSurvey } from '../../machines/disk-facts.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { abortable$ } from '../etcd/probes/repeat-probe.ts';
-import type { HostSight } from '../runtime/host.ts';
+import type { ReadOnlyHost } from '../runtime/host.ts';
 
 const firstRetryMs = 1_000;
 const longestRetryMs = 60_000;
@@ -27,7 +27,7 @@ type Progress = Pick<HostSurvey, 'check' | 'checkError'>;
  */
 export function withCheck$(
   survey: HostSurvey,
-  { host, scheduler }: { host: Pick<HostSight, 'checkData'>; scheduler: SchedulerLike },
+  { host, scheduler }: { host: Pick<ReadOnlyHost, 'checkData'>; scheduler: SchedulerLike },
   isRejected: boolean,
 ): Observable<HostSurvey> {
   const { kind } = survey.data;

@@ -61,7 +61,7 @@ export function changesOf(watched: Watched, since: number | undefined): Observab
   const toChanges: ToChanges = (steps) => steps.flatMap((step) => changeOf(step, passes));
   const again = (from: number) =>
     defer(() => watched.wasThere(from)).pipe(
-      untilItWorks(),
+      retryTransient(),
       concatMap((wasThere) =>
         wasThere ? follow(engine, rows, from).pipe(map(toChanges)) : fromNow(watched, toChanges),
       ),
@@ -112,7 +112,7 @@ function feedOf(watched: Watched): Feed {
 /** Emits the current rows, and then every later change. */
 function fromNow(watched: Watched, toChanges: ToChanges): Observable<Changes> {
   return defer(() => watched.engine.recentRevision()).pipe(
-    untilItWorks(),
+    retryTransient(),
     concatMap((recent) => {
       const early: (readonly Step[])[] = [];
       let since: number | undefined;
@@ -129,7 +129,7 @@ function fromNow(watched: Watched, toChanges: ToChanges): Observable<Changes> {
             error: (problem) => subscriber.error(problem),
             complete: () => subscriber.complete(),
           });
-        const reset = defer(watched.snapshot).pipe(untilItWorks());
+        const reset = defer(watched.snapshot).pipe(retryTransient());
         return feed.add(
           reset.subscribe({
             next(change) {
@@ -153,7 +153,7 @@ function follow(engine: Engine, rows: RowStore, first: number): Observable<reado
     tap((events) => {
       next = (events.at(-1)?.now.modRevision ?? next - 1) + 1;
     }),
-    untilItWorks(),
+    retryTransient(),
     map((events) => events.map((event) => stepOf(rows, event))),
   );
 }
@@ -172,7 +172,7 @@ function stepOf(rows: RowStore, { deleted, created, now, before }: Event): Step 
   };
 }
 
-function untilItWorks<T>() {
+function retryTransient<T>() {
   return retry<T>({
     resetOnSuccess: true,
     delay(problem, count) {

@@ -136,7 +136,7 @@ type Fields = { readonly [name: string]: Column<unknown, unknown, 'unordered'> }
 
 /** A nested object. */
 export function object<C extends Fields>(fields: C): Plain<RowOf<C>, 'unordered'> {
-  for (const field of Object.values(fields)) refuseMarks(field);
+  for (const field of Object.values(fields)) rejectNestedMarks(field);
   return new Column(objectKind(fields));
 }
 
@@ -144,12 +144,12 @@ export function object<C extends Fields>(fields: C): Plain<RowOf<C>, 'unordered'
 export function list<Value>(
   of: Column<Value, Value, 'unordered'>,
 ): Plain<readonly Value[], 'unordered'> {
-  refuseMarks(of);
+  rejectNestedMarks(of);
   return new Column(listKind(of));
 }
 
 /** A mark on a nested field would have no effect, so a secret would be stored unencrypted. */
-function refuseMarks({ traits }: Column): void {
+function rejectNestedMarks({ traits }: Column): void {
   const marks = ['encrypted', 'primary', 'unique', 'indexed'] as const;
   const mark = marks.find((one) => traits[one]);
   if (mark === undefined) return;

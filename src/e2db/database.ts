@@ -7,7 +7,7 @@ import type { Check } from './etcd.ts';
 import { Lease } from './lease.ts';
 import { type LockOptions, takeLock } from './lock.ts';
 import { reconcile } from './migrate.ts';
-import { inPortions, type Scope } from './query.ts';
+import { inTxnBatches, type Scope } from './query.ts';
 import { jitter } from './retry.ts';
 import type { RowStore } from './row-store.ts';
 import { clearing } from './schema.ts';
@@ -147,7 +147,7 @@ export class DatabaseItself<T extends Tables> {
       const last = pairs.at(-1);
       if (last === undefined) return count;
       const old = pairs.filter((pair) => rows.needsOldKey(pair)).map((pair) => pair.key);
-      const done = await inPortions(rows, old, (some) =>
+      const done = await inTxnBatches(rows, old, (some) =>
         this.#write(async (unit) => {
           for (const stored of await unit.rowsAt(rows, some)) {
             if (stored !== undefined) unit.replace(rows, stored, stored.row);

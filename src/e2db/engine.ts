@@ -16,7 +16,7 @@ import { emptySchema } from './schema.ts';
 import type { Store } from './store.ts';
 
 /** etcd's default limits. */
-export const mostOperations = 128;
+export const maxTxnOperations = 128;
 const mostBytes = 1.5 * 1024 * 1024;
 /** The encoding overhead of each operation, in addition to its keys and values. */
 const bytesAround = 24;
@@ -97,7 +97,7 @@ export class Engine {
       checks: [epoch, ...checks],
       success: [...writes, { put: this.#commits, value: id }],
     };
-    refuseTooMuch(request);
+    assertWithinTxnLimits(request);
     try {
       const answer = await this.store.transact(request);
       this.#saw(answer);
@@ -181,12 +181,12 @@ export class Engine {
   }
 }
 
-function refuseTooMuch({ checks, success: writes }: Request): void {
+function assertWithinTxnLimits({ checks, success: writes }: Request): void {
   const operations = Math.max(checks.length, writes.length);
-  if (operations > mostOperations) {
+  if (operations > maxTxnOperations) {
     throw new E2dbError(
       'too-large',
-      `A transaction of ${operations} operations is too large: etcd takes ${mostOperations}. Each row that is written needs one, each of its indexes another, and each row with a lease that was read one more.`,
+      `A transaction of ${operations} operations is too large: etcd takes ${maxTxnOperations}. Each row that is written needs one, each of its indexes another, and each row with a lease that was read one more.`,
     );
   }
   const bytes = [...checks.map(({ key }) => key.length * 2), ...writes.map(sizeOf)].reduce(

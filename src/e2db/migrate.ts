@@ -11,7 +11,7 @@ import { Counter } from './sequence.ts';
 import { describeTable, type Table, tableOf } from './table.ts';
 
 /** How long a migration stays claimed after its client dies. */
-const moverSeconds = 10;
+const migrationLeaseSeconds = 10;
 /** The number of keys per write, counting both rows and index entries. */
 const copied = 100;
 
@@ -25,7 +25,7 @@ export async function reconcile(
     for (let attempt = 0; !isDeclared(catalogue, name, table); attempt += 1) {
       const stored = catalogue.schema.tables[name];
       if (stored !== undefined) {
-        refuseOther(name, table, stored);
+        assertMigratable(name, table, stored);
         await catalogue.untilStill(name);
         if (!isDeclared(catalogue, name, table)) await migrate(catalogue, name, table);
       } else await create(catalogue, name, table);
@@ -47,7 +47,7 @@ function isDeclared({ schema }: Catalogue, name: string, table: Table): boolean 
   return stored !== undefined && sameTable(stored, describeTable(table));
 }
 
-function refuseOther(name: string, { version }: Table, stored: StoredTable): void {
+function assertMigratable(name: string, { version }: Table, stored: StoredTable): void {
   if (stored.version > version) {
     throw new E2dbError(
       'schema',
@@ -64,7 +64,7 @@ function refuseOther(name: string, { version }: Table, stored: StoredTable): voi
 
 /** Copies a table to a new key prefix, and then atomically switches the schema to it. */
 async function migrate(catalogue: Catalogue, name: string, table: Table): Promise<void> {
-  const lease = await Lease.open(catalogue.engine, moverSeconds);
+  const lease = await Lease.open(catalogue.engine, migrationLeaseSeconds);
   try {
     const by = randomBytes(9).toString('base64url');
     await catalogue.change((schema) => {

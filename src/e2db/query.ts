@@ -2,7 +2,7 @@ import { scan as accumulate, map, mergeMap, type Observable } from 'rxjs';
 import type { Catalogue } from './catalogue.ts';
 import { type Change, changesOf } from './changes.ts';
 import { type AnyRow, completed } from './columns.ts';
-import { mostOperations } from './engine.ts';
+import { maxTxnOperations } from './engine.ts';
 import { E2dbError } from './errors.ts';
 import { passes } from './filter.ts';
 import { explain, type Order, type Plan, planFor, sortKey } from './plan.ts';
@@ -269,7 +269,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     let count = 0;
     for await (const found of this.#portions(this.#scope.reader())) {
       const keys = found.map(({ pair }) => pair.key);
-      const done = await inPortions(rows, keys, (some) =>
+      const done = await inTxnBatches(rows, keys, (some) =>
         this.#scope.write(async (unit) => {
           const now = await unit.rowsAt(rows, some);
           const meant = now.filter((one) => one !== undefined && isMeant(one.row));
@@ -295,7 +295,7 @@ export function changed(rows: RowStore, row: AnyRow, changes: object): AnyRow {
  * Runs work that need not be atomic, in batches that fit in one transaction. A batch that is too
  * large is split in half.
  */
-export async function inPortions<Item, Result>(
+export async function inTxnBatches<Item, Result>(
   { table }: RowStore,
   items: readonly Item[],
   work: (some: readonly Item[]) => Promise<readonly Result[]>,
@@ -312,7 +312,7 @@ export async function inPortions<Item, Result>(
       await portion(some.slice(half));
     }
   };
-  const most = Math.max(1, Math.floor((mostOperations - 8) / (1 + 2 * table.indexes.length)));
+  const most = Math.max(1, Math.floor((maxTxnOperations - 8) / (1 + 2 * table.indexes.length)));
   for (let at = 0; at < items.length; at += most) await portion(items.slice(at, at + most));
   return results;
 }

@@ -3,7 +3,7 @@ import { completed } from './columns.ts';
 import { E2dbError } from './errors.ts';
 import type { Filter } from './filter.ts';
 import type { Lease } from './lease.ts';
-import { changed, inPortions, Query, type Scope } from './query.ts';
+import { changed, inTxnBatches, Query, type Scope } from './query.ts';
 import type { RowStore } from './row-store.ts';
 import type { Counter } from './sequence.ts';
 import type { Unit } from './unit.ts';
@@ -110,7 +110,7 @@ export class TableHandle<C extends Columns> {
   }
 
   async #insert(given: readonly object[], life: Life): Promise<readonly AnyRow[]> {
-    return inPortions(this.#rows, given, (some) =>
+    return inTxnBatches(this.#rows, given, (some) =>
       this.#write(life, async (unit, lease) => {
         const whole = await this.#complete(some);
         for (const { row, isCounted } of whole) unit.insert(this.#rows, row, lease, isCounted);

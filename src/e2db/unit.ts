@@ -1,6 +1,6 @@
 import type { Catalogue } from './catalogue.ts';
 import type { AnyRow } from './columns.ts';
-import { type Commit, type Failure, mostOperations } from './engine.ts';
+import { type Commit, type Failure, maxTxnOperations } from './engine.ts';
 import { Changed, E2dbError } from './errors.ts';
 import { type Check, type Found, isLeaseGone, type Pair, type Read } from './etcd.ts';
 import type { RowStore } from './row-store.ts';
@@ -186,7 +186,7 @@ export class Unit {
     for (const [key, claim] of claims) if (this.#points.get(key)?.at) throw claim();
     const free = [...claims.keys()].filter((key) => !this.#points.has(key));
     const always = [...this.#holds, ...free.map((key) => ({ key, at: 0 }))];
-    const room = mostOperations - always.length - this.#ranges.length - 3;
+    const room = maxTxnOperations - always.length - this.#ranges.length - 3;
     const { points, ranges } = joined([...this.#points], room);
     const all = [...this.#ranges, ...ranges];
     // A range check cannot detect deleted keys.
@@ -212,10 +212,10 @@ export class Unit {
   }
 
   async #read(rows: RowStore, reads: readonly Read[]): Promise<readonly Found[]> {
-    const first = await this.#readSlice(rows, reads.slice(0, mostOperations));
+    const first = await this.#readSlice(rows, reads.slice(0, maxTxnOperations));
     const others: Promise<readonly Found[]>[] = [];
-    for (let at = mostOperations; at < reads.length; at += mostOperations) {
-      others.push(this.#readSlice(rows, reads.slice(at, at + mostOperations)));
+    for (let at = maxTxnOperations; at < reads.length; at += maxTxnOperations) {
+      others.push(this.#readSlice(rows, reads.slice(at, at + maxTxnOperations)));
     }
     return others.length === 0 ? first : [first, ...(await Promise.all(others))].flat();
   }

@@ -57,7 +57,7 @@ export function writesOf(pending: ReadonlyMap<string, Pending>): {
   for (const step of steps) {
     const { rows } = step;
     const isLeft = left.some((key) => key.startsWith(rows.rows) || key.startsWith(rows.entries));
-    if (isLeft || isLent(step)) marks.add(rows.removals);
+    if (isLeft || gainsLease(step)) marks.add(rows.removals);
   }
   const writes = [
     ...left.map((key) => ({ delete: key })),
@@ -68,7 +68,7 @@ export function writesOf(pending: ReadonlyMap<string, Pending>): {
 }
 
 /** A row that gains a lease can expire unnoticed, so earlier readers must get a conflict now. */
-function isLent({ before, after, lease = '0' }: Step): boolean {
+function gainsLease({ before, after, lease = '0' }: Step): boolean {
   return (
     after !== undefined && typeof before === 'object' && before.pair.lease === '0' && lease !== '0'
   );

@@ -4,7 +4,7 @@ import { controlCodes } from './control-codes.ts';
 import { dataCodes } from './data-codes.ts';
 import { etcdCodes } from './etcd-codes.ts';
 import { howToStart } from './how-to-start.ts';
-import { orderCodes } from './order-codes.ts';
+import { clusterRequestCodes } from './order-codes.ts';
 import { pkiCodes } from './pki-codes.ts';
 import { snapshotCodes } from './snapshot-codes.ts';
 import { storeCodes } from './store-codes.ts';
@@ -300,7 +300,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     remedy: 'Give e2d a --state-dir that is its own user’s alone.',
   },
   ...storeCodes,
-  ...orderCodes,
+  ...clusterRequestCodes,
   ...tlsCodes,
   E2D_UNKNOWN_COMMAND: {
     exit: 2,

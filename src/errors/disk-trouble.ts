@@ -18,7 +18,7 @@ const remedies: Readonly<Record<string, string>> = {
 };
 
 /** Tells whether a disk is full or read-only, as it is after an error until it is remounted. */
-export function takesNoWrites(problem: unknown): boolean {
+export function isDiskUnwritable(problem: unknown): boolean {
   const code = problem instanceof Error && 'code' in problem ? problem.code : null;
   return code === 'ENOSPC' || code === 'EDQUOT' || code === 'EROFS';
 }

@@ -1,7 +1,7 @@
 import type { CodeMeaning } from './code-meaning.ts';
 
 /** The error codes for requests to a running cluster. */
-export const orderCodes = {
+export const clusterRequestCodes = {
   E2D_NEEDS_OPERATOR: {
     exit: 1,
     sentence: 'The wait ended because the request cannot continue without an operator.',

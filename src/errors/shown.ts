@@ -1,9 +1,9 @@
 const steering = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
-const steeringButLineBreaks = /(?!\n)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
+const controlCharactersExceptNewline = /(?!\n)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 /**
  * Matches the escape character by its class, because a regex must not contain control characters.
  */
-const steeringButOwn = /(\p{Cc}\[[\d;]*[mK]|[\n\r\t])|[\p{Cc}\p{Cf}\u2028\u2029]/gu;
+const controlCharactersExceptOwn = /(\p{Cc}\[[\d;]*[mK]|[\n\r\t])|[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 
 /** The pattern for untrusted names: at most 256 characters, and no control characters. */
 export const namePattern = /^\P{Cc}{0,256}$/u;
@@ -20,16 +20,16 @@ export function harmless(text: string): string {
  * Makes lines safe for a terminal: replaces control and format characters, except line breaks, by
  * `?`.
  */
-export function harmlessLines(text: string): string {
-  return text.replace(steeringButLineBreaks, '?');
+export function sanitizeLines(text: string): string {
+  return text.replace(controlCharactersExceptNewline, '?');
 }
 
 /**
  * Makes all output safe for a terminal: keeps what e2d itself uses (colours, erasing a line, line
  * breaks, tabs), and replaces other control and format characters by `?`.
  */
-export function harmlessOutput(text: string): string {
-  return text.replace(steeringButOwn, (_, own?: string) => own ?? '?');
+export function sanitizeOutput(text: string): string {
+  return text.replace(controlCharactersExceptOwn, (_, own?: string) => own ?? '?');
 }
 
 /** Truncates untrusted text after `mostCharacters`, and marks the cut with `…`. */

@@ -17,7 +17,7 @@ const JITTER_SHARE = 0.2;
  * An unresponsive address is reported after this many failed attempts. They take six seconds while
  * no other node is known, and almost a minute otherwise.
  */
-const PATIENT_ATTEMPTS = 7;
+const ATTEMPTS_BEFORE_WARNING = 7;
 
 export interface BootstrapperDeps {
   readonly settings: GossipSettings;
@@ -163,7 +163,7 @@ export class Bootstrapper {
     const { text, failures, attempts } = contact;
     const { problems, table } = this.#deps;
     if (attempts?.every(hasAnswer)) problems.clear('silentAddress', text);
-    if ((attempts?.every(hasAnswer) ?? true) || failures < PATIENT_ATTEMPTS) return;
+    if ((attempts?.every(hasAnswer) ?? true) || failures < ATTEMPTS_BEFORE_WARNING) return;
     const own = socketAddressOf(table.self);
     problems.report(
       'silentAddress',

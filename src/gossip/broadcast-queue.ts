@@ -11,7 +11,7 @@ interface Broadcast {
 }
 
 /** The space that is left in one packet. */
-export interface PacketRoom {
+export interface PacketSpace {
   readonly bytes: number;
   readonly perPartBytes: number;
   readonly parts: number;
@@ -51,7 +51,7 @@ export class BroadcastQueue {
   }
 
   /** Takes what fits, and counts it as sent. `nodes` is the size of the pool. */
-  take(room: PacketRoom, nodes: number): Uint8Array[] {
+  take(room: PacketSpace, nodes: number): Uint8Array[] {
     if (this.#waiting.size === 0) return [];
     const limit = retransmitLimit(this.#retransmitMult, nodes);
     const taken: Uint8Array[] = [];

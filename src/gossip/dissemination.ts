@@ -1,5 +1,5 @@
 import type { Timers } from '../clock/clock.ts';
-import { BroadcastQueue, type PacketRoom } from './broadcast-queue.ts';
+import { BroadcastQueue, type PacketSpace } from './broadcast-queue.ts';
 import type { MemberRecord } from './member-record.ts';
 import type { MemberTable } from './member-table.ts';
 import type { PacketPort } from './packet-port.ts';
@@ -43,7 +43,7 @@ export class Dissemination {
   }
 
   /** Takes the updates that fit into `room`. */
-  takeFor(room: PacketRoom): Uint8Array[] {
+  takeFor(room: PacketSpace): Uint8Array[] {
     return this.#news.take(room, this.#deps.table.size);
   }
 

@@ -10,7 +10,7 @@ import type { Problems } from './problems.ts';
 const UNREADABLE = { burst: 200, perSecond: 200 };
 const BYTES_PER_UNIT = 1024;
 const MAX_KNOWN_SOURCES = 1024;
-const TELL_EVERY_MS = 60_000;
+const REPORT_INTERVAL_MS = 60_000;
 
 export interface FloodGuardDeps {
   readonly clock: Timers;
@@ -58,7 +58,7 @@ export class FloodGuard {
   #tell(): void {
     const { clock, problems } = this.#deps;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#toldAtMs < TELL_EVERY_MS) return;
+    if (nowMs - this.#toldAtMs < REPORT_INTERVAL_MS) return;
     this.#toldAtMs = nowMs;
     problems.report(
       'flooded',

@@ -53,7 +53,7 @@ export interface AliveContext
 }
 
 /** Evaluates an alive message about another node. */
-export function judgeAlive(
+export function evaluateAlive(
   known: MemberRecord | undefined,
   alive: Alive,
   context: AliveContext,
@@ -96,7 +96,7 @@ function aliveRecord(alive: Alive, stateChangedAtMs: number): MemberRecord {
 }
 
 /** Evaluates a suspect message about another node. */
-export function judgeSuspect(
+export function evaluateSuspect(
   known: MemberRecord | undefined,
   suspect: Suspect,
   nowMs: number,
@@ -112,7 +112,7 @@ export function judgeSuspect(
 }
 
 /** Evaluates a dead message about another node. If that node sent it itself, the node has left. */
-export function judgeDead(known: MemberRecord | undefined, dead: Dead, nowMs: number): Verdict {
+export function evaluateDead(known: MemberRecord | undefined, dead: Dead, nowMs: number): Verdict {
   if (known === undefined || dead.incarnation < known.incarnation) return IGNORED;
   if (isGone(known)) return IGNORED;
   const state = dead.node === dead.from ? 'left' : 'dead';

@@ -2,18 +2,22 @@ import type { Timers } from '../clock/clock.ts';
 import { bytesToIp, formatAddress } from './address.ts';
 import type { Awareness } from './awareness.ts';
 import {
+  evaluateAlive,
+  evaluateDead,
+  evaluateSuspect,
   isGone,
-  judgeAlive,
-  judgeDead,
-  judgeSuspect,
   type MemberRecord,
   sameAddress,
 } from './member-record.ts';
 import type { MemberTable } from './member-table.ts';
 import type { Alive, Dead, PacketMessage, PushPullNode, Suspect } from './messages.ts';
-import { type AskInPerson, Newcomers } from './newcomers.ts';
+import { Newcomers, type ProbeDirectly } from './newcomers.ts';
 import type { Problems } from './problems.ts';
-import { judgeAliveAboutSelf, mustRefuteAccusation, refutingIncarnation } from './self-record.ts';
+import {
+  evaluateAliveAboutSelf,
+  mustRefuteAccusation,
+  refutingIncarnation,
+} from './self-record.ts';
 import type { GossipSettings } from './settings.ts';
 import { Suspicions } from './suspicions.ts';
 import { hasSaneVersions, versionConflict } from './versions.ts';
@@ -24,7 +28,7 @@ export interface MembershipDeps {
   readonly awareness: Awareness;
   readonly problems: Problems;
   readonly table: MemberTable;
-  readonly askInPerson: AskInPerson;
+  readonly askInPerson: ProbeDirectly;
   /** Spreads an update to the pool. It replaces older updates about the same node. */
   readonly spread: (about: string, news: PacketMessage, onSpread?: () => void) => void;
 }
@@ -68,7 +72,7 @@ export class Membership {
     if (known === undefined && !this.#admits(alive)) return;
     const { deadNodeReclaimTimeMs, givesNameUp } = settings;
     const context = { nowMs: clock.nowMs(), deadNodeReclaimTimeMs, givesNameUp };
-    const verdict = judgeAlive(known, alive, context);
+    const verdict = evaluateAlive(known, alive, context);
     if (verdict.kind === 'conflict') this.#reportConflict(alive, known);
     if (verdict.kind === 'malformed') this.#reportMalformed(alive.node, verdict.reason);
     if (verdict.kind !== 'accepted') return;
@@ -88,7 +92,7 @@ export class Membership {
       this.#heardAccusation(suspect.incarnation);
       return;
     }
-    const verdict = judgeSuspect(table.get(suspect.node), suspect, clock.nowMs());
+    const verdict = evaluateSuspect(table.get(suspect.node), suspect, clock.nowMs());
     if (verdict.kind === 'confirmation' && this.#suspicions.confirm(suspect.node, suspect.from)) {
       this.#deps.spread(suspect.node, suspect);
     }
@@ -104,7 +108,7 @@ export class Membership {
       this.#heardAccusation(dead.incarnation);
       return;
     }
-    const verdict = judgeDead(table.get(dead.node), dead, clock.nowMs());
+    const verdict = evaluateDead(table.get(dead.node), dead, clock.nowMs());
     if (verdict.kind !== 'accepted') return;
     this.#suspicions.stop(dead.node);
     this.#deps.spread(dead.node, dead);
@@ -202,7 +206,7 @@ export class Membership {
   #heardAliveAboutSelf(alive: Alive): void {
     if (this.#leaving) return;
     const { self } = this.#deps.table;
-    const meaning = judgeAliveAboutSelf(self, alive);
+    const meaning = evaluateAliveAboutSelf(self, alive);
     if (meaning === 'conflict') this.#reportConflict(alive, self);
     if (meaning === 'refute') this.#refute(alive.incarnation);
   }

@@ -4,10 +4,10 @@ import type { Alive } from './messages.ts';
 /**
  * The most nodes that are probed at once. This limits the cost of replayed packets with many names.
  */
-const MAX_ASKED = 256;
+const MAX_PENDING_NEWCOMERS = 256;
 
 /** Probes a node directly. Returns a function that cancels the probe. */
-export type AskInPerson = (
+export type ProbeDirectly = (
   record: MemberRecord,
   onDone: (hasAnswered: boolean) => void,
 ) => () => void;
@@ -25,9 +25,9 @@ interface Asked {
  */
 export class Newcomers {
   readonly #asked = new Map<string, Asked>();
-  readonly #askInPerson: AskInPerson;
+  readonly #askInPerson: ProbeDirectly;
 
-  constructor(askInPerson: AskInPerson) {
+  constructor(askInPerson: ProbeDirectly) {
     this.#askInPerson = askInPerson;
   }
 
@@ -41,7 +41,7 @@ export class Newcomers {
       if (news.incarnation > known.news.incarnation) known.news = news;
       return;
     }
-    if (this.#asked.size >= MAX_ASKED) return;
+    if (this.#asked.size >= MAX_PENDING_NEWCOMERS) return;
     const cancel = this.#askInPerson(record, (hasAnswered) => {
       const asked = this.#asked.get(who);
       this.#asked.delete(who);

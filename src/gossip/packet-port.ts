@@ -1,5 +1,5 @@
 import { bytesToIp, formatAddress, type SocketAddress } from './address.ts';
-import type { PacketRoom } from './broadcast-queue.ts';
+import type { PacketSpace } from './broadcast-queue.ts';
 import type { FloodGuard } from './flood-guard.ts';
 import type { MemberRecord } from './member-record.ts';
 import type { PacketMessage } from './messages.ts';
@@ -26,14 +26,14 @@ export interface PacketPortDeps {
 /** Sends and receives packets. It handles framing and encryption, and piggybacks updates. */
 export class PacketPort {
   readonly #deps: PacketPortDeps;
-  #takeNews: (room: PacketRoom) => Uint8Array[] = () => [];
+  #takeNews: (room: PacketSpace) => Uint8Array[] = () => [];
 
   constructor(deps: PacketPortDeps) {
     this.#deps = deps;
   }
 
   /** Sets the source of the updates that `send` piggybacks. */
-  takeNewsFrom(takeNews: (room: PacketRoom) => Uint8Array[]): void {
+  takeNewsFrom(takeNews: (room: PacketSpace) => Uint8Array[]): void {
     this.#takeNews = takeNews;
   }
 
@@ -58,7 +58,7 @@ export class PacketPort {
   }
 
   /** Returns the space in a packet that carries only updates. */
-  emptyRoom(): PacketRoom {
+  emptyRoom(): PacketSpace {
     return this.#room(0, 0);
   }
 
@@ -82,7 +82,7 @@ export class PacketPort {
     return messages;
   }
 
-  #room(messageBytes: number, parts: number): PacketRoom {
+  #room(messageBytes: number, parts: number): PacketSpace {
     const { settings, label } = this.#deps;
     const bytes = piggybackBytes({
       label,

@@ -30,15 +30,18 @@ const MAX_REMEMBERED = 1024;
 const MAX_PER_MINUTE = 20;
 const MINUTE_MS = 60_000;
 /** Problems that are reported again only after they have been cleared. */
-const TOLD_ONCE: ReadonlySet<GossipProblemCode> = new Set(['wrongKey']);
+const REPORTED_ONCE: ReadonlySet<GossipProblemCode> = new Set(['wrongKey']);
 /** How long a problem stays active after it was last seen. */
-const STANDS_FOR_MS = 5 * MINUTE_MS;
+const PROBLEM_ACTIVE_MS = 5 * MINUTE_MS;
 
 /**
  * Problems that count as active only if they persist. A new machine may get a dead one's address,
  * and a killed node may return at another address before the pool has noticed its death.
  */
-const MAY_PASS: ReadonlySet<GossipProblemCode> = new Set(['misaddressedPing', 'nameConflict']);
+const TRANSIENT_PROBLEMS: ReadonlySet<GossipProblemCode> = new Set([
+  'misaddressedPing',
+  'nameConflict',
+]);
 
 interface Known {
   readonly problem: GossipProblem;
@@ -69,7 +72,7 @@ export class Problems {
     const key = `${code} ${subject}`;
     const nowMs = this.#clock.nowMs();
     const known = this.#known.get(key);
-    const isLasting = known !== undefined && nowMs - known.seenAtMs < STANDS_FOR_MS;
+    const isLasting = known !== undefined && nowMs - known.seenAtMs < PROBLEM_ACTIVE_MS;
     const sinceMs = isLasting ? known.sinceMs : nowMs;
     if (known !== undefined) Object.assign(known, { sinceMs, seenAtMs: nowMs });
     if (known !== undefined && !isDueAgain(known, nowMs)) return;
@@ -99,10 +102,13 @@ export class Problems {
 
   /** Returns the problems with these codes that were seen in the last few minutes, oldest first. */
   standing(codes: ReadonlySet<GossipProblemCode>): readonly GossipProblem[] {
-    const sinceMs = this.#clock.nowMs() - STANDS_FOR_MS;
+    const sinceMs = this.#clock.nowMs() - PROBLEM_ACTIVE_MS;
     return [...this.#known.values()]
       .filter(({ problem, seenAtMs }) => codes.has(problem.code) && seenAtMs >= sinceMs)
-      .filter((one) => !MAY_PASS.has(one.problem.code) || one.seenAtMs - one.sinceMs >= MINUTE_MS)
+      .filter(
+        (one) =>
+          !TRANSIENT_PROBLEMS.has(one.problem.code) || one.seenAtMs - one.sinceMs >= MINUTE_MS,
+      )
       .map(({ problem }) => problem);
   }
 
@@ -124,5 +130,5 @@ export class Problems {
 }
 
 function isDueAgain({ problem, reportedAtMs }: Known, nowMs: number): boolean {
-  return !TOLD_ONCE.has(problem.code) && nowMs - reportedAtMs >= REPEAT_AFTER_MS;
+  return !REPORTED_ONCE.has(problem.code) && nowMs - reportedAtMs >= REPEAT_AFTER_MS;
 }

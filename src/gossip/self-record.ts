@@ -21,7 +21,7 @@ export function mustRefuteAccusation(self: MemberRecord, accusedIncarnation: num
  * Evaluates an alive message about this node. Returns `conflict` if another node has our name,
  * `refute` if the pool remembers an earlier run (as after a crash), and otherwise `ignored`.
  */
-export function judgeAliveAboutSelf(
+export function evaluateAliveAboutSelf(
   self: MemberRecord,
   alive: Alive,
 ): 'ignored' | 'conflict' | 'refute' {

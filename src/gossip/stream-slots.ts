@@ -2,7 +2,7 @@ import type { Timers } from '../clock/clock.ts';
 import { Allowance, BoundedMap } from './allowance.ts';
 
 /** Each address's budget for streams without a readable request. A valid request costs nothing. */
-const FRUITLESS = { burst: 128, perSecond: 32 };
+const UNREADABLE_STREAM_BUDGET = { burst: 128, perSecond: 32 };
 /** A stream without a readable request costs one more unit per this many bytes. */
 const BYTES_PER_UNIT = 64 * 1024;
 const MAX_ADDRESSES = 1024;
@@ -75,7 +75,7 @@ export class StreamSlots {
   wasted({ addr, heldBytes }: Slot): void {
     let allowance = this.#fruitless.get(addr);
     if (allowance === undefined) {
-      allowance = new Allowance(this.#clock, FRUITLESS);
+      allowance = new Allowance(this.#clock, UNREADABLE_STREAM_BUDGET);
       this.#fruitless.set(addr, allowance);
     }
     allowance.spend(1 + heldBytes / BYTES_PER_UNIT);

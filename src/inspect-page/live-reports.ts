@@ -39,7 +39,7 @@ export async function* followReports({
       trouble = '';
     } catch (problem) {
       if (signal.aborted) return;
-      const news = troubleOf(problem);
+      const news = errorEventOf(problem);
       seen = null;
       if (news.message !== trouble) yield news;
       trouble = news.message;
@@ -75,7 +75,7 @@ async function askAgain(
   return report.node.pid === seen.pid ? report : ask({ signal });
 }
 
-function troubleOf(problem: unknown): TroubleEvent {
+function errorEventOf(problem: unknown): TroubleEvent {
   const remedy = problem instanceof E2dError ? (problem.remedy ?? null) : null;
   return { kind: 'trouble', message: textOf(problem), remedy };
 }

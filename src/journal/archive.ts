@@ -62,7 +62,7 @@ export class Archive {
     try {
       do {
         this.#isAskedAgain = false;
-        await tidyFolder(this.#options, signal);
+        await cleanUpSegments(this.#options, signal);
         this.#hasFailed = false;
       } while (this.#isAskedAgain && !signal.aborted);
     } catch (error) {
@@ -76,7 +76,7 @@ export class Archive {
   }
 }
 
-async function tidyFolder(options: ArchiveOptions, signal: AbortSignal): Promise<void> {
+async function cleanUpSegments(options: ArchiveOptions, signal: AbortSignal): Promise<void> {
   await removeParts(options.folder);
   try {
     for (const { name } of await closedSegments(options)) {

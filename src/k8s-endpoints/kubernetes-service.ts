@@ -3,11 +3,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { Clock } from '../clock/clock.ts';
-import { keepLooking } from '../clock/keep-looking.ts';
+import { pollUntilAborted } from '../clock/keep-looking.ts';
 import { isDnsLabel } from '../config/discovery.ts';
 import {
   type KubernetesApi,
-  type KubernetesPlace,
+  type KubernetesEnvironment,
   kubernetesApi,
 } from '../discovery/kubernetes-api.ts';
 import { E2dError } from '../errors/e2d-error.ts';
@@ -74,13 +74,13 @@ interface Slice {
  */
 export function keepService(
   request: Request,
-  { place, clock }: { readonly place: KubernetesPlace; readonly clock: Clock },
+  { place, clock }: { readonly place: KubernetesEnvironment; readonly clock: Clock },
   ended: AbortSignal,
 ): Promise<never> {
   const { namespace, name } = request.service;
   const core = `/api/v1/namespaces/${namespace}`;
   const may = `change services, endpoints and endpointslices in ${namespace}`;
-  return keepLooking(
+  return pollUntilAborted(
     async (signal) => {
       const api = await kubernetesApi(place, { may, signal });
       const slices = await slicesOf(request.endpoints);
@@ -156,7 +156,7 @@ async function ensureService(
 const managed = { 'app.kubernetes.io/managed-by': 'e2d' };
 
 /** The annotation that holds the lineage of the cluster behind a slice. */
-const lineageMark = 'e2d/lineage';
+const lineageAnnotation = 'e2d/lineage';
 
 async function keepSlices(
   api: KubernetesApi,
@@ -175,7 +175,7 @@ async function keepSlices(
     slicesSchema,
   );
   refuseOthers(items, request);
-  const annotations = { [lineageMark]: request.lineage };
+  const annotations = { [lineageAnnotation]: request.lineage };
   const wanted = slices.map((slice) => ({
     metadata: {
       name: `${name}-${slice.addressType.toLowerCase()}-${slice.port}`,
@@ -193,7 +193,7 @@ async function keepSlices(
   for (const { metadata, ...content } of wanted) {
     const { metadata: known, ...current } =
       items.find((one) => one.metadata.name === metadata.name) ?? {};
-    const isMarked = known?.annotations?.[lineageMark] === request.lineage;
+    const isMarked = known?.annotations?.[lineageAnnotation] === request.lineage;
     if (isMarked && isDeepStrictEqual(current, content)) continue;
     const [path, method] = known
       ? ([`${at}/${metadata.name}`, 'PUT'] as const)
@@ -223,7 +223,7 @@ function refuseOthers(
 ): void {
   const other = slices
     // Older versions did not record a slice's owner.
-    .map(({ metadata }) => metadata.annotations?.[lineageMark] ?? lineage)
+    .map(({ metadata }) => metadata.annotations?.[lineageAnnotation] ?? lineage)
     .find((one) => one !== lineage && !ancestors.includes(one));
   if (other === undefined) return;
   throw new E2dError(`The service ${name} leads clients to another cluster, of lineage ${other}.`, {

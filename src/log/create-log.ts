@@ -1,8 +1,8 @@
 import type { DestinationStream, Logger } from 'pino';
 import { pino } from 'pino';
 import type { LogFormat, LogLevel } from '../config/node-config.ts';
-import { harmlessOutput } from '../errors/shown.ts';
-import { lineForPeople } from './line-for-people.ts';
+import { sanitizeOutput } from '../errors/shown.ts';
+import { formatLogLine } from './line-for-people.ts';
 
 /**
  * e2d's log. Use a short fixed message, put variable values into fields, and put an error under
@@ -55,6 +55,6 @@ function openDestination(
       : ({ target: 'terminal', hasColours: isColourful } as const);
   return {
     // Log lines can contain untrusted text. JSON escapes it, but this format must sanitise it.
-    write: (json) => destination.write(harmlessOutput(lineForPeople(json, style))),
+    write: (json) => destination.write(sanitizeOutput(formatLogLine(json, style))),
   };
 }

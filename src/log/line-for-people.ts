@@ -17,7 +17,7 @@ const recordSchema = z.looseObject({
 });
 
 /** Fields that the message already covers. They remain available in the JSON format. */
-const saidAlready = [
+const fieldsInMessage = [
   ...['news', 'decision', 'path', 'facts', 'kind', 'code'],
   ...['effect', 'outcome', 'fault'],
 ];
@@ -31,7 +31,7 @@ export interface LineStyle {
  * Formats a human-readable log line: time, level, message, rule and remedy. At `debug` level, all
  * fields follow. journald adds its own timestamp and takes the level as a prefix like `<4>`.
  */
-export function lineForPeople(json: string, { target, hasColours }: LineStyle): string {
+export function formatLogLine(json: string, { target, hasColours }: LineStyle): string {
   const { level, time, msg, rule, whatHelps, remedy, err, ...fields } = recordSchema.parse(
     JSON.parse(json),
   );
@@ -39,7 +39,7 @@ export function lineForPeople(json: string, { target, hasColours }: LineStyle): 
   const isForDebugging = priorities[level] === priorities.debug;
   const shown = Object.entries(fields).filter(
     ([name, value]) =>
-      isForDebugging || !(saidAlready.includes(name) || msg.includes(String(value))),
+      isForDebugging || !(fieldsInMessage.includes(name) || msg.includes(String(value))),
   );
   const reason = err?.message;
   const help = whatHelps ?? remedy;

@@ -3,11 +3,11 @@ import type { EtcdLaunch } from '../../machines/facts.ts';
 import { withFullStop } from '../../machines/rolling-restart/fallback.ts';
 import {
   type ClusterVersions,
-  type Misfit,
   minorOf,
-  misfitBeside,
-  misfitOnData,
   stepBetween,
+  type VersionConflict,
+  versionConflictWithCluster,
+  versionConflictWithData,
 } from '../../machines/versions/fit.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
@@ -151,7 +151,7 @@ export class ChosenEtcd {
     if (newest?.source !== etcd || newest.version === version) return null;
     if ((await readDataVersion(this.#config.dataDir)) === null) return null;
     const last = await dataVersionFor(version, this.#config);
-    return (last === null ? null : misfitOnData(version, last))?.sentence ?? null;
+    return (last === null ? null : versionConflictWithData(version, last))?.sentence ?? null;
   }
 
   /** Switches to the copy of the binary that served last. Returns null if that is not possible. */
@@ -166,7 +166,7 @@ export class ChosenEtcd {
     // new data against the operator's options.
     if ((await fileStamp(join(this.#config.dataDir, 'member'))) === null) return null;
     const last = (await dataVersionFor(version, this.#config)) ?? version;
-    if (misfitOnData(version, last) !== null) {
+    if (versionConflictWithData(version, last) !== null) {
       const { message, remedy } = cannotFallBack(version, last);
       if (stepBetween(last, version) < 0) this.#warn(`${withFullStop(cause)} ${message} ${remedy}`);
       return null;
@@ -218,7 +218,7 @@ export class ChosenEtcd {
     this.#problem = null;
     try {
       const binaries = await this.#locate(like, signal).catch((error) =>
-        this.#goOn(like, error, signal),
+        this.#resumeIncompleteStatus(like, error, signal),
       );
       for (const warning of binaries.warnings) this.#log.warn(warning);
       refuseOldEtcd(binaries, this.#config);
@@ -233,7 +233,11 @@ export class ChosenEtcd {
    * Continues with the version that ran last if the configured one is unavailable, so that a member
    * that was stopped for an upgrade does not stay down.
    */
-  async #goOn(last: string | null, error: unknown, signal: AbortSignal): Promise<EtcdBinaries> {
+  async #resumeIncompleteStatus(
+    last: string | null,
+    error: unknown,
+    signal: AbortSignal,
+  ): Promise<EtcdBinaries> {
     const { binDir, version, cacheDir } = this.#config.etcd;
     const isUpgrade = last !== null && version !== null && binDir === null;
     if (!isUpgrade || !(error instanceof E2dError)) throw error;
@@ -253,7 +257,7 @@ export class ChosenEtcd {
     return problem === null ? [] : [problem];
   }
 
-  async fit(cluster: ClusterVersions, signal: AbortSignal): Promise<Misfit | null> {
+  async fit(cluster: ClusterVersions, signal: AbortSignal): Promise<VersionConflict | null> {
     const isAlike = (one: string) => minorOf(one) === minorOf(cluster.cluster);
     const ordered = cluster.ordered?.find(isAlike);
     try {
@@ -261,7 +265,7 @@ export class ChosenEtcd {
         ordered !== undefined || (this.version !== null && isAlike(this.version))
           ? await this.programs(signal, ordered)
           : await this.#findLike(cluster.cluster, signal);
-      return misfitBeside(version, cluster);
+      return versionConflictWithCluster(version, cluster);
     } catch (error) {
       if (!(error instanceof E2dError)) throw error;
       return { sentence: error.message, remedy: error.remedy ?? '' };

@@ -1,5 +1,5 @@
 import type { Member, MemberId, MemberStatus } from '../../machines/facts.ts';
-import { inSeries } from '../../machines/in-series.ts';
+import { joinWithAnd } from '../../machines/in-series.ts';
 import { type DataVerdict, judgeData } from '../../machines/membership/judge-data.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
@@ -80,7 +80,7 @@ export async function compareMembers(
       };
     }),
   );
-  const differences = (isBrief ? splitsIn : differencesOf)(views);
+  const differences = (isBrief ? splitBrainMessages : differencesOf)(views);
   return { revision, members: views, differences };
 }
 
@@ -140,7 +140,7 @@ const traits = {
  * Returns a message for each sign of a split brain: different cluster IDs or different leaders.
  * Members that are unreachable or have no leader are ignored.
  */
-export function splitsIn(views: readonly MemberView[]): readonly string[] {
+export function splitBrainMessages(views: readonly MemberView[]): readonly string[] {
   return (['clusterId', 'leader'] as const).flatMap((trait) => {
     const told = views.filter((view) => view[trait] !== null);
     if (new Set(told.map((view) => view[trait])).size < 2) return [];
@@ -165,17 +165,17 @@ export function differencesOf(views: readonly MemberView[]): readonly string[] {
   return [
     ...(unresponsive.length === 0
       ? []
-      : [`${inSeries(unresponsive)} ${unresponsive.length === 1 ? 'does' : 'do'} not answer`]),
+      : [`${joinWithAnd(unresponsive)} ${unresponsive.length === 1 ? 'does' : 'do'} not answer`]),
     ...(untold.length === 0
       ? []
-      : [`the keys of ${inSeries(untold)} could not be read from here, and were not compared`]),
+      : [`the keys of ${joinWithAnd(untold)} could not be read from here, and were not compared`]),
     ...differing,
-    ...againstMost(judgeData(views)),
+    ...minorityDataMessages(judgeData(views)),
   ];
 }
 
 /** Says which member is most likely to have the wrong data. */
-function againstMost(verdict: DataVerdict): readonly string[] {
+function minorityDataMessages(verdict: DataVerdict): readonly string[] {
   if (verdict.kind === 'disputed') {
     return [
       'no majority of the members has the same keys, so that nobody can tell which are right',
@@ -183,11 +183,11 @@ function againstMost(verdict: DataVerdict): readonly string[] {
   }
   if (verdict.kind !== 'differing') return [];
   const { names, copies } = verdict;
-  const doubt = copies === undefined ? '' : `, ${copiesInWords(copies)}`;
-  return [`most members have the same keys, and ${inSeries(names)} other ones${doubt}`];
+  const doubt = copies === undefined ? '' : `, ${describePossibleCopies(copies)}`;
+  return [`most members have the same keys, and ${joinWithAnd(names)} other ones${doubt}`];
 }
 
 /** Returns a clause that explains why the majority's data may not be the correct data. */
-export function copiesInWords(copies: readonly string[]): string {
-  return `but ${inSeries(copies)} may have a copy of the leader's, so nobody can tell which is right`;
+export function describePossibleCopies(copies: readonly string[]): string {
+  return `but ${joinWithAnd(copies)} may have a copy of the leader's, so nobody can tell which is right`;
 }

@@ -1,8 +1,8 @@
 import type { NodeContext } from '../../machines/context.ts';
-import { clientsAreShutOut } from '../../machines/defrag/quota.ts';
-import { inSeries } from '../../machines/in-series.ts';
+import { writesAreBlockedForRestore } from '../../machines/defrag/quota.ts';
+import { joinWithAnd } from '../../machines/in-series.ts';
 import { type DataVerdict, isUndecided } from '../../machines/membership/judge-data.ts';
-import { copiesInWords } from './compare-members.ts';
+import { describePossibleCopies } from './compare-members.ts';
 
 const findOut = 'Find out whose is right, and replace the other members by "e2d node replace NAME"';
 
@@ -27,7 +27,7 @@ export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | 
 
 /** Warns that client writes are blocked, which ends automatically. */
 export function shutOutWarning(context: NodeContext): string | null {
-  return clientsAreShutOut(context)
+  return writesAreBlockedForRestore(context)
     ? 'etcd refuses every write, for all keys are copied for another version of etcd: where that comes to nothing, clients are let in again by themselves'
     : null;
 }
@@ -36,9 +36,9 @@ function inWords(verdict: DataVerdict): { readonly whose: string; readonly remed
   switch (verdict.kind) {
     case 'differing': {
       const { names, copies } = verdict;
-      const whose = `the data of ${inSeries(names)} differs from that of most members`;
+      const whose = `the data of ${joinWithAnd(names)} differs from that of most members`;
       if (copies !== undefined)
-        return { whose: `${whose}, ${copiesInWords(copies)}`, remedy: findOut };
+        return { whose: `${whose}, ${describePossibleCopies(copies)}`, remedy: findOut };
       const remedy = `"e2d node replace ${names[0]}" ends the alarm, and has that member join anew with the data of the others`;
       return { whose, remedy };
     }

@@ -1,8 +1,8 @@
 import {
   type DataVerdict,
-  isOfMost,
   isUndecided,
   judgeData,
+  matchesMajorityHash,
 } from '../../machines/membership/judge-data.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
 import type { Host } from '../runtime/host.ts';
@@ -53,7 +53,7 @@ export function dataVerdicts(
     if (isOpen && judged.kind === 'differing')
       for (const one of judged.copies ?? []) copies.add(one);
     const name = members.find(({ clientUrl }) => clientUrl === own.url)?.name ?? '';
-    const isSound = isOfMost(name, members);
+    const isSound = matchesMajorityHash(name, members);
     if (isSound) copies.clear();
     // If this write fails, the dispute is remembered only until e2d exits.
     if (isOpen || isSound) await host.dispute?.write(isOpen ? [...copies] : null).catch(() => null);

@@ -3,8 +3,8 @@ import type { BootstrapPlan } from '../../machines/facts.ts';
 import {
   hasDowngrade,
   minorOf,
-  misfitOnData,
   stepBetween,
+  versionConflictWithData,
   versionOfData,
 } from '../../machines/versions/fit.ts';
 import type { NodeConfig } from '../config/node-config.ts';
@@ -26,7 +26,7 @@ export async function dataVersionFor(
 }
 
 async function countedVersion(own: string | null, ran: string | null, dataDir: string) {
-  if (own === null || (ran !== null && misfitOnData(own, ran) === null)) return ran;
+  if (own === null || (ran !== null && versionConflictWithData(own, ran) === null)) return ran;
   return versionOfData(own, { ran, inData: await readDataVersion(dataDir) });
 }
 
@@ -45,7 +45,7 @@ export async function admitVersion(
   const made = plan?.snapshot?.copy?.etcdVersion;
   const isNew = data.kind === 'none' || (made && minorOf(made) === minorOf(version));
   if (last === null || isNew) return writeLastEtcd(stateDir, version);
-  const misfit = misfitOnData(version, last);
+  const misfit = versionConflictWithData(version, last);
   if (misfit !== null) {
     if (isFallback && stepBetween(last, version) < 0) throw cannotFallBack(version, last);
     const { sentence, remedy } = misfit;

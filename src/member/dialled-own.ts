@@ -9,7 +9,7 @@ import { hostOf } from '../runtime/host-of.ts';
  * what the name resolves to (S22). The loopback address is not preferred, because it would keep
  * responding after the machine has lost the listen address.
  */
-export function dialledOwn({
+export function localDialOverrides({
   clientAdvertise,
   clientListen,
 }: Pick<EtcdUrls, 'clientAdvertise' | 'clientListen'>): NonNullable<ConnectionOptions['dialled']> {

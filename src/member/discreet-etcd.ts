@@ -9,7 +9,7 @@ import { outdatedFlags } from '../tls-migration/outdated-flags.ts';
  * Redacts the values of the extra flags from exit reasons. etcd prints the value of a flag that it
  * rejects, and it may be a secret (S20).
  */
-export function discreet(etcd: RunningEtcd, extraArgs: readonly string[]): EtcdProcess {
+export function withRedactedExit(etcd: RunningEtcd, extraArgs: readonly string[]): EtcdProcess {
   const redacted = withoutValuesOf(extraArgs);
   const exited = etcd.exited.then(({ reason: { sentence, evidence, ...reason }, ...exit }) => ({
     ...exit,
@@ -36,7 +36,7 @@ export function adopted(
   const outdated = outdatedFlags({ pid: etcd.pid, args }, config);
   const { settings: startedWith, isUncompared, fallback } = etcd.record;
   return {
-    ...discreet(etcd, config.etcd.extraArgs),
+    ...withRedactedExit(etcd, config.etcd.extraArgs),
     ...(outdated === null ? {} : { outdatedFlags: outdated }),
     ...(startedWith === undefined ? {} : { startedWith }),
     ...(fallback && { fallback }),

@@ -1,8 +1,8 @@
 import { EtcdFault } from '../etcd/client/etcd-fault.ts';
-import { handOverOwn } from '../etcd/membership/hand-over.ts';
+import { transferOwnLeadership } from '../etcd/membership/hand-over.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { EtcdProcess } from '../runtime/host.ts';
-import { type NodeResources, trackUnderWay } from '../runtime/resources.ts';
+import { type NodeResources, trackPendingWork } from '../runtime/resources.ts';
 import { endHungEtcd } from './hung-etcd.ts';
 import { launchOwnEtcd } from './launch-own-etcd.ts';
 
@@ -10,9 +10,10 @@ export function memberEffects(resources: NodeResources) {
   return {
     launchEtcd: (request, signal) => {
       const launch = launchOwnEtcd(resources, request, { before: resources.underWay, signal });
-      return trackUnderWay(resources, launch);
+      return trackPendingWork(resources, launch);
     },
-    handOverLeadership: ({ passedBy = [] }, signal) => handOverOwn(resources, passedBy, signal),
+    handOverLeadership: ({ passedBy = [] }, signal) =>
+      transferOwnLeadership(resources, passedBy, signal),
     stopEtcd: async ({ graceMs, untilMs }) => {
       if (untilMs !== undefined && resources.clock.nowMs() >= untilMs) {
         throw new EtcdFault('deadline', 'The turn to restart etcd was over before it began.');

@@ -14,7 +14,7 @@ type Effect = NodeEffects['endHungEtcd'];
  * The timeout of the last status request before etcd is killed. It is long, to allow for a slow
  * etcd.
  */
-const lastQuestionMs = 5_000;
+const finalProbeTimeoutMs = 5_000;
 const graceMs = 5_000;
 /**
  * The lifetime of the restart lock. By then etcd is probably serving again, and the next node can
@@ -65,15 +65,15 @@ async function examine(
   signal: AbortSignal,
 ): Promise<Finding> {
   const { etcd, own, host } = resources;
-  const answers = own.status({ signal, timeoutMs: lastQuestionMs }).then(
+  const answers = own.status({ signal, timeoutMs: finalProbeTimeoutMs }).then(
     () => true,
     () => false,
   );
   if (etcd === null || (await answers)) return { kind: 'spared', because: null };
   const signs = await host.vitalSigns(etcd.pid);
-  const excuse = excuseOf(signs, hasServed);
+  const excuse = reasonNotToKill(signs, hasServed);
   if (excuse !== null) return { kind: 'spared', because: excuse };
-  const turn = await askForTurn(resources, through, signal);
+  const turn = await requestRestartLock(resources, through, signal);
   if (turn.kind === 'spared') return turn;
   return signs.condition === 'stopped' ? { kind: 'halted' } : turn;
 }
@@ -82,7 +82,7 @@ async function examine(
  * Returns a reason not to kill an unresponsive etcd, or null. S1: a missing response alone proves
  * nothing.
  */
-export function excuseOf(
+export function reasonNotToKill(
   { condition, responds }: Pick<VitalSigns, 'condition' | 'responds'>,
   hasServed: boolean,
 ): string | null {
@@ -102,7 +102,7 @@ export function excuseOf(
 }
 
 /** S14: takes the restart lock, so that two hung etcds are not restarted at once. */
-async function askForTurn(
+async function requestRestartLock(
   { endpoints, config, gossip }: NodeResources,
   { endpoints: urls, clusterId }: Pick<Effect['input'], 'endpoints' | 'clusterId'>,
   signal: AbortSignal,

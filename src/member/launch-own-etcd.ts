@@ -27,7 +27,7 @@ export async function launchOwnEtcd(
   await refuseNeedlessRebuild(resources);
   if (survey.abandonedStart) await resources.host.clearAbandonedStart();
   await noteMember(resources, survey);
-  if (joins !== undefined) await openToNewcomer(resources, joins, signal);
+  if (joins !== undefined) await cancelDowngradeForJoin(resources, joins, signal);
   if (premise === 'no-data') await resources.host.dispute?.write(null);
   // S2: etcd's own comparison would take a damaged leader and its copy for a majority.
   const isDisputed = ((await resources.host.dispute?.read()) ?? null) !== null;
@@ -41,7 +41,7 @@ export async function launchOwnEtcd(
 }
 
 /** etcd rejects new members during a downgrade, so cancel it. The members restart it afterwards. */
-async function openToNewcomer(
+async function cancelDowngradeForJoin(
   { endpoints }: NodeResources,
   { endpoints: urls, clusterId }: NonNullable<NodeEffects['launchEtcd']['input']['joins']>,
   signal: AbortSignal,

@@ -14,17 +14,17 @@ import type { OwnProbe } from '../../machines/probe-facts.ts';
 import { probeOwn$ } from '../etcd/probes/probe-own.ts';
 import type { Observers } from '../runtime/driver.ts';
 import { probeTiming } from '../runtime/probe-timing.ts';
-import { knownPlace, type NodeSight } from '../runtime/resources.ts';
+import { knownPlace, type ReadOnlyNodeResources } from '../runtime/resources.ts';
 import { dataVerdicts } from './data-verdict.ts';
 
-export function memberObservers(resources: NodeSight) {
+export function memberObservers(resources: ReadOnlyNodeResources) {
   return {
     observeEtcd: () => observeEtcd(resources),
     watchEtcd: ({ pid }) => watchEtcd(resources, pid),
   } satisfies Partial<Observers>;
 }
 
-function observeEtcd(resources: NodeSight): Observable<NodeEvent> {
+function observeEtcd(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
   const verdictAt = dataVerdicts(resources);
   return resources.ownEveryMs$.pipe(
     distinctUntilChanged(),
@@ -38,7 +38,7 @@ function observeEtcd(resources: NodeSight): Observable<NodeEvent> {
 }
 
 /** The fields of a probe that come from the host and not from etcd. */
-function hostFacts(resources: NodeSight): Partial<OwnProbe> {
+function hostFacts(resources: ReadOnlyNodeResources): Partial<OwnProbe> {
   const scheduledAtMs = resources.host.snapshots?.scheduledAtMs() ?? null;
   const freeBytes = resources.host.disk?.freeBytes() ?? null;
   return {
@@ -49,7 +49,7 @@ function hostFacts(resources: NodeSight): Partial<OwnProbe> {
   };
 }
 
-function watchEtcd(resources: NodeSight, pid: number): Observable<NodeEvent> {
+function watchEtcd(resources: ReadOnlyNodeResources, pid: number): Observable<NodeEvent> {
   const { etcd, clock } = resources;
   if (pid === 0) return NEVER;
   if (etcd?.pid !== pid) return throwError(() => new Error(`process ${pid} is not watched`));

@@ -1,7 +1,7 @@
 import type { HostSurvey } from '../../machines/disk-facts.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
 import { withClientUrls } from '../backup/restore/living-mates.ts';
-import { isDistrust, isForUsers, toEtcdFault } from '../etcd/client/etcd-fault.ts';
+import { isCertificateError, isEtcdAuthError, toEtcdFault } from '../etcd/client/etcd-fault.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
 const answersWithinMs = 1_000;
@@ -39,5 +39,5 @@ export async function othersServe(
 /** S1: an etcd that rejects this node's credentials may be serving other clients. */
 function mayServe(problem: unknown): boolean {
   const fault = toEtcdFault(problem);
-  return isDistrust(fault) || isForUsers(fault);
+  return isCertificateError(fault) || isEtcdAuthError(fault);
 }

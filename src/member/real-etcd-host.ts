@@ -1,6 +1,6 @@
 import type { HostSurvey } from '../../machines/disk-facts.ts';
 import type { EtcdLaunch } from '../../machines/facts.ts';
-import { versionsOrdered } from '../../machines/rolling-restart/next-settings.ts';
+import { requestedVersions } from '../../machines/rolling-restart/next-settings.ts';
 import type { RestoreStaging } from '../backup/restore/staging.ts';
 import { etcdTlsFlags } from '../certificates/tls.ts';
 import { readAuthorities } from '../certificates/trusted-authorities.ts';
@@ -10,7 +10,7 @@ import { E2dError } from '../errors/e2d-error.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { etcdArguments } from '../etcd/flags/etcd-arguments.ts';
 import { etcdEnvironment } from '../etcd/flags/etcd-environment.ts';
-import { unheeded, withShared } from '../etcd/flags/with-shared.ts';
+import { overriddenOptionWarnings, withClusterSettings } from '../etcd/flags/with-shared.ts';
 import { adoptEtcd } from '../etcd/process/adopt.ts';
 import { launchEtcd } from '../etcd/process/launch.ts';
 import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
@@ -18,7 +18,7 @@ import { conditionOf, respondsTo } from '../etcd/process/vital-signs.ts';
 import type { Log } from '../log/create-log.ts';
 import type { EtcdProcess, Host } from '../runtime/host.ts';
 import type { ChosenEtcd } from './chosen-etcd.ts';
-import { adopted, discreet } from './discreet-etcd.ts';
+import { adopted, withRedactedExit } from './discreet-etcd.ts';
 
 const respondsWithinMs = 3_000;
 
@@ -40,7 +40,7 @@ export function realEtcdHost(parts: EtcdHostParts) {
   const { config, chosen, disk } = parts;
   const findMissingAddress = lackFinder(config.urls);
   return {
-    findEtcd: async (signal) => chosen.find(signal, versionsOrdered(await disk.readIdentity())),
+    findEtcd: async (signal) => chosen.find(signal, requestedVersions(await disk.readIdentity())),
     async fetchEtcd(version, signal) {
       await chosen.fetch(version, signal);
     },
@@ -96,8 +96,8 @@ async function start(
   const survey = async () => ({ ...(await surveyDisk()), plan });
   const binaries = await chosen.forLaunch(launch, survey, signal);
   const { urls, dataDir, stateDir, tls } = config;
-  const extra = withShared(config.etcd, launch.settings?.flags);
-  for (const message of unheeded(config.etcd, launch.settings)) warnOnce(message);
+  const extra = withClusterSettings(config.etcd, launch.settings?.flags);
+  for (const message of overriddenOptionWarnings(config.etcd, launch.settings)) warnOnce(message);
   const args = etcdArguments({
     name,
     dataDir,
@@ -125,7 +125,7 @@ async function start(
     ...(launch.fallback && { fallback: launch.fallback }),
     ...(launch.isRestored && { isUncompared: true }),
   });
-  return register(parts, launched, discreet(launched, extra.extraArgs));
+  return register(parts, launched, withRedactedExit(launched, extra.extraArgs));
 }
 
 /** Records that etcd is running, whether it was launched or adopted. */

@@ -1,5 +1,5 @@
 import type { ChangeOutcome } from '../../machines/membership/effects.ts';
-import { versionsOrdered } from '../../machines/rolling-restart/next-settings.ts';
+import { requestedVersions } from '../../machines/rolling-restart/next-settings.ts';
 import type { Refusal } from '../../machines/rules.ts';
 import { requireQuorumOf } from '../etcd/client/quorum-of.ts';
 import { changeMembership, replaceMember } from '../etcd/membership/change-membership.ts';
@@ -79,7 +79,7 @@ async function refuseVersion(
   const versions = await readClusterVersions(endpoint, endpoints, bounds);
   if ((await host.fitEtcd(versions, signal)) === null) return null;
   // The version requested for the cluster takes precedence over this node's configuration.
-  const ordered = versionsOrdered(await readClusterRecord(endpoint, bounds));
+  const ordered = requestedVersions(await readClusterRecord(endpoint, bounds));
   const misfit = await host.fitEtcd({ ...versions, ordered }, signal);
   return misfit && { rule: 'S23', sentence: `${misfit.sentence}: ${misfit.remedy}` };
 }

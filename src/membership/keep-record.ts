@@ -18,7 +18,7 @@ export async function recordCluster(
   const written = await writeClusterRecord(resources.own, record, { signal });
   const standing = isOutdated(written, record)
     ? written
-    : await withoutOwnEnd(resources, written, signal);
+    : await withdrawOwnDeparture(resources, written, signal);
   const records = { remembered: record, standing };
   return settledRecord(records, resources.belonging, peersOf(resources));
 }
@@ -27,7 +27,7 @@ export async function recordCluster(
  * S25: withdraws the departure that this node requested when it stopped, because it is running
  * again.
  */
-async function withoutOwnEnd(
+async function withdrawOwnDeparture(
   { own, config, clock }: NodeResources,
   record: ClusterRecord,
   signal: AbortSignal,

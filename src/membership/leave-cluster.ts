@@ -18,7 +18,7 @@ export async function leaveCluster(
 ): Promise<null> {
   for (;;) {
     // A leader election may be in progress.
-    const members = await orderOwnEnd(resources, name, signal).catch(() => null);
+    const members = await requestOwnDeparture(resources, name, signal).catch(() => null);
     if (members !== null) return hasLeft(resources, members, signal);
     await pause(lookEveryMs, resources.clock, signal);
   }
@@ -29,7 +29,7 @@ interface Membership {
   readonly others: readonly EtcdEndpoint[];
 }
 
-async function orderOwnEnd(
+async function requestOwnDeparture(
   { own, endpoints, clock, config }: NodeResources,
   name: string,
   signal: AbortSignal,

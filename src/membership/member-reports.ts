@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../machines/context.ts';
 import type { Member } from '../../machines/facts.ts';
-import { inSeries } from '../../machines/in-series.ts';
+import { joinWithAnd } from '../../machines/in-series.ts';
 import { zoneOf } from '../../machines/membership/zones.ts';
 import { isListedAt, leaderStatus } from '../../machines/quorum.ts';
 import type { MemberReport } from '../../machines/status-report.ts';
@@ -45,5 +45,5 @@ export function memberReports(
  * URL is used.
  */
 export function namesOf(members: readonly Pick<MemberReport, 'name' | 'peerUrl'>[]): string {
-  return inSeries(members.map(({ name, peerUrl }) => name || peerUrl));
+  return joinWithAnd(members.map(({ name, peerUrl }) => name || peerUrl));
 }

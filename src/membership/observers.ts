@@ -5,19 +5,21 @@ import type { NodeEvent } from '../../machines/node/events.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
 import { firstToList, probeMembers$ } from '../etcd/probes/probe-members.ts';
 import { type SurveyTarget, surveyCluster$, surveyOnce$ } from '../etcd/probes/survey-cluster.ts';
-import { pauseOf } from '../runtime/cadence.ts';
+import { probeIntervalFor } from '../runtime/cadence.ts';
 import type { Observers } from '../runtime/driver.ts';
 import { probeTimeoutMs, probeTiming } from '../runtime/probe-timing.ts';
-import type { NodeSight } from '../runtime/resources.ts';
+import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 
 const surveyPauseMs = 100;
 const successorPauseMs = 3_000;
 
-export function membershipObservers(resources: NodeSight) {
+export function membershipObservers(resources: ReadOnlyNodeResources) {
   return {
     observeMembers: () => observeMembers(resources),
     surveyCluster: (seeker) =>
-      surveyClusters(resources, seeker, { pauseMs: pauseOf(resources.config, surveyPauseMs) }),
+      surveyClusters(resources, seeker, {
+        pauseMs: probeIntervalFor(resources.config, surveyPauseMs),
+      }),
     surveySuccessor: (seeker) =>
       surveyClusters(resources, seeker, { pauseMs: successorPauseMs, isRelevant: showsCluster }),
     // The local cluster is healthy, so its own members are not probed.
@@ -31,7 +33,7 @@ export function membershipObservers(resources: NodeSight) {
   } satisfies Partial<Observers>;
 }
 
-function observeMembers(resources: NodeSight): Observable<NodeEvent> {
+function observeMembers(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
   const { endpoints } = resources;
   return resources.listFrom$.pipe(
     distinctUntilChanged((before, after) => before.join() === after.join()),
@@ -66,7 +68,7 @@ interface SurveyPlan {
 
 /** Repeatedly asks the peers' etcds which cluster they belong to. */
 function surveyClusters(
-  resources: NodeSight,
+  resources: ReadOnlyNodeResources,
   seeker: Seeker,
   { pauseMs, isTarget = () => true, isRelevant = () => true }: SurveyPlan,
 ): Observable<NodeEvent> {
@@ -100,7 +102,7 @@ function targetsIn(peers: readonly Peer[]): readonly SurveyTarget[] {
     });
 }
 
-function livenessChanges$(resources: NodeSight): Observable<string> {
+function livenessChanges$(resources: ReadOnlyNodeResources): Observable<string> {
   return peers$(resources).pipe(
     map((peers) => peers.map(({ name, liveness, status }) => `${name} ${liveness} ${status}`)),
     map((lines) => lines.join()),
@@ -108,6 +110,6 @@ function livenessChanges$(resources: NodeSight): Observable<string> {
   );
 }
 
-function peers$({ gossip$ }: NodeSight): Observable<readonly Peer[]> {
+function peers$({ gossip$ }: ReadOnlyNodeResources): Observable<readonly Peer[]> {
   return gossip$.pipe(switchMap((gossip) => gossip?.peers$() ?? of([])));
 }

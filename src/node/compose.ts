@@ -15,15 +15,15 @@ import {
   memberListFrom,
   membersProbeEveryMs,
   ownProbeEveryMs,
-  pauseOf,
+  probeIntervalFor,
 } from '../runtime/cadence.ts';
 import { Driver, type DriverOptions } from '../runtime/driver.ts';
-import type { EtcdProcess, Host, HostSight } from '../runtime/host.ts';
+import type { EtcdProcess, Host, ReadOnlyHost } from '../runtime/host.ts';
 import { hostOf } from '../runtime/host-of.ts';
-import type { NodeResources, NodeSight } from '../runtime/resources.ts';
+import type { NodeResources, ReadOnlyNodeResources } from '../runtime/resources.ts';
 
 /** The parts of a node. The host and the network may be real or simulated. */
-export interface NodeParts<Reached extends HostSight = Host>
+export interface NodeParts<Reached extends ReadOnlyHost = Host>
   extends Pick<
     NodeResources<Reached>,
     | 'config'
@@ -49,7 +49,7 @@ export interface NodeParts<Reached extends HostSight = Host>
   readonly record: DriverOptions['record'];
 }
 
-export interface ComposedNode<Reached extends HostSight = Host> {
+export interface ComposedNode<Reached extends ReadOnlyHost = Host> {
   readonly driver: Driver;
   readonly resources: NodeResources<Reached>;
   /** Releases all of the node's resources. etcd keeps running, unless the chart has stopped it. */
@@ -57,7 +57,7 @@ export interface ComposedNode<Reached extends HostSight = Host> {
 }
 
 /** Assembles a node: the chart, its input streams, and the resources that its effects use. */
-export function composeNode<Reached extends HostSight>(
+export function composeNode<Reached extends ReadOnlyHost>(
   parts: NodeParts<Reached>,
 ): ComposedNode<Reached> {
   const { config, settings, clock, toFault, record, host } = parts;
@@ -108,10 +108,10 @@ export function composeNode<Reached extends HostSight>(
         else if (liveness === 'alive') resources.machines.delete(name);
       }
       resources.voters = votersOf(snapshot.context.observation?.members ?? []);
-      ownEveryMs$.next(pauseOf(config, ownProbeEveryMs(snapshot)));
+      ownEveryMs$.next(probeIntervalFor(config, ownProbeEveryMs(snapshot)));
       listFrom$.next(memberListFrom(snapshot));
       const membersEveryMs = membersProbeEveryMs(snapshot, config.healthCheckIntervalMs);
-      membersEveryMs$.next(pauseOf(config, membersEveryMs));
+      membersEveryMs$.next(probeIntervalFor(config, membersEveryMs));
       members.follow(snapshot);
       announce(snapshot);
     },
@@ -130,7 +130,7 @@ export function composeNode<Reached extends HostSight>(
  * Returns a function that reads which member and cluster the data of a running etcd belongs to. It
  * keeps the answer, which cannot change while the process lives.
  */
-function ownerReader(host: HostSight): (etcd: EtcdProcess | null) => Promise<DataOwner | null> {
+function ownerReader(host: ReadOnlyHost): (etcd: EtcdProcess | null) => Promise<DataOwner | null> {
   let known: { readonly etcd: EtcdProcess; readonly owner: DataOwner } | null = null;
   return async (etcd) => {
     if (etcd === null) return null;
@@ -142,7 +142,7 @@ function ownerReader(host: HostSight): (etcd: EtcdProcess | null) => Promise<Dat
 }
 
 /** Returns a function that gossips this node's state whenever it changes. */
-function announcer(resources: NodeSight): (snapshot: NodeSnapshot) => void {
+function announcer(resources: ReadOnlyNodeResources): (snapshot: NodeSnapshot) => void {
   let told = '';
   return (snapshot) => {
     const { gossip } = resources;
@@ -162,7 +162,7 @@ function announcer(resources: NodeSight): (snapshot: NodeSnapshot) => void {
  * one was restored from, in case they return. It assumes that all nodes use this node's gossip
  * port, which is nearly always true.
  */
-function memberFollower(resources: NodeSight): {
+function memberFollower(resources: ReadOnlyNodeResources): {
   readonly follow: (snapshot: NodeSnapshot) => void;
   readonly stop: () => void;
 } {

@@ -2,18 +2,21 @@ import { quorumWitnesses } from '../../machines/member/status.ts';
 import { votersOf } from '../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { isSecure } from '../../machines/schemes.ts';
-import { type DistrustWatch, watchDistrust } from '../certificates/distrust.ts';
+import {
+  type CertificateRejectionWatch,
+  watchCertificateRejection,
+} from '../certificates/distrust.ts';
 import { FileCertificateManager, type KnownMembers } from '../certificates/manager.ts';
 import { RotationFollower } from '../certificates/rotation/follow-rotation.ts';
 import { nodeFilesOf } from '../certificates/rotation/node-files.ts';
-import { tellRefusals } from '../certificates/user-register.ts';
+import { logAuthRejections } from '../certificates/user-register.ts';
 import { CertificateWatch } from '../certificates/watch.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { readTlsFile } from '../errors/tls-file.ts';
 import { createEndpointPool, type EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { Log } from '../log/create-log.ts';
-import { dialledOwn } from '../member/dialled-own.ts';
+import { localDialOverrides } from '../member/dialled-own.ts';
 import { ownVoter } from '../member/own-voter.ts';
 
 export interface ConnectionParts {
@@ -28,7 +31,7 @@ export interface Connections {
   /** These are null without TLS. */
   readonly watch: CertificateWatch | null;
   readonly certificates: FileCertificateManager | null;
-  readonly distrust: DistrustWatch | null;
+  readonly distrust: CertificateRejectionWatch | null;
   readonly stop: () => void;
 }
 
@@ -41,9 +44,9 @@ export async function openConnections(
 ): Promise<Connections> {
   const parts = { clock: systemClock, log };
   const { tls, caKeyFile } = config;
-  const onFault = tellRefusals(parts);
+  const onFault = logAuthRejections(parts);
   const files = nodeFilesOf(config);
-  const dialled = dialledOwn(config.urls);
+  const dialled = localDialOverrides(config.urls);
   if (tls === null || files === null) {
     const endpoints = createEndpointPool({ onFault, dialled });
     return { endpoints, ...nothing, stop: () => undefined };
@@ -74,7 +77,7 @@ export async function openConnections(
     cluster: () => knownMembers(config, snapshot()),
   });
   const witnesses = () => quorumWitnesses(snapshot().context);
-  const distrust = watchDistrust({ ...parts, tls, witnesses });
+  const distrust = watchCertificateRejection({ ...parts, tls, witnesses });
   return {
     endpoints,
     watch,

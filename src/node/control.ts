@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { wholeSeconds } from '../backup/reports/snapshot-status.ts';
 import { systemClock } from '../clock/clock.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import { schemesOf } from '../config/listeners.ts';
 import type { Ways } from '../config/load-config.ts';
 import type { NodeConfig } from '../config/node-config.ts';
@@ -19,12 +19,12 @@ import { acquireStateLock, type StateLock } from '../etcd/data-dir/state-lock.ts
 import type { Log } from '../log/create-log.ts';
 import type { HttpNode, HttpServer } from './http-server.ts';
 import { keepOpen } from './keep-open.ts';
-import { clearLastEnd, writeLastEnd } from './last-end.ts';
+import { clearLastExit, writeLastExit } from './last-end.ts';
 
 /** A node's admin methods, which always include `status`. */
 type OwnMethods = ControlMethods & { readonly status: () => StatusReport };
 /** What the HTTP server needs besides the status. */
-type HttpAsked = Pick<HttpNode, 'standsNow' | 'backups'>;
+type HttpCallbacks = Pick<HttpNode, 'standsNow' | 'backups'>;
 
 /** Something that a node needs before it can run. */
 interface EarlyWait {
@@ -46,7 +46,7 @@ export class NodeControl {
   readonly #log: Log;
   readonly #methods: Record<string, ControlMethod> = {};
   #node: OwnMethods | null = null;
-  #asked: HttpAsked = { standsNow: async () => false };
+  #asked: HttpCallbacks = { standsNow: async () => false };
   #wait: EarlyWait & { readonly sinceMs: number } = { sentence: 'it starts.', sinceMs: 0 };
   #ways: Ways | null = null;
   #lock: StateLock | null = null;
@@ -92,14 +92,14 @@ export class NodeControl {
     await this.#lock?.release();
     this.#lock = null;
     this.#lock = await acquireStateLock(stateDir);
-    await clearLastEnd(stateDir);
+    await clearLastExit(stateDir);
   }
 
   /** Records in the state dir why the node exits. `thrown` is null for a requested stop. */
   async leaveWord(thrown: unknown): Promise<void> {
     if (this.#lock === null) return;
     const stateDir = dirname(this.#lock.path);
-    await writeLastEnd(stateDir, thrown, systemClock.wallTime()).catch((problem: unknown) =>
+    await writeLastExit(stateDir, thrown, systemClock.wallTime()).catch((problem: unknown) =>
       this.#log.debug(`Why this node ends is in its log alone: ${textOf(problem)}`),
     );
   }
@@ -108,7 +108,7 @@ export class NodeControl {
    * Routes requests to the running node from now on. The log names the caller of each command.
    * Throws `E2D_CONTROL_SOCKET` and `E2D_TLS_FILE`.
    */
-  async serve(config: NodeConfig, methods: OwnMethods, asked: HttpAsked): Promise<void> {
+  async serve(config: NodeConfig, methods: OwnMethods, asked: HttpCallbacks): Promise<void> {
     await this.#settleOn(config);
     this.#asked = asked;
     Object.assign(this.#methods, methods);
@@ -183,7 +183,7 @@ export class NodeControl {
 
   readonly #onAsked = (asked: Asked): void => {
     // Requests to a waiting node are refused repeatedly, which is not worth a warning.
-    if (this.#node !== null) tellAsked(asked, this.#log);
+    if (this.#node !== null) logAdminRequest(asked, this.#log);
   };
 }
 
@@ -211,7 +211,7 @@ async function keepSocket(
     log.warn(`${path} was removed, and is there again: somebody has cleared the state dir.`);
     return lookEveryMs;
   };
-  const { stop } = startLooking(look, { clock: systemClock, firstAfterMs: lookEveryMs });
+  const { stop } = startPolling(look, { clock: systemClock, firstAfterMs: lookEveryMs });
   return {
     close: () => {
       stop();
@@ -257,7 +257,10 @@ async function openRemote(
 }
 
 /** Logs a request: a refusal at warn level, a command at info, and a read-only query at trace. */
-export function tellAsked({ caller, method, parameters, isOrder, refusal }: Asked, log: Log): void {
+export function logAdminRequest(
+  { caller, method, parameters, isOrder, refusal }: Asked,
+  log: Log,
+): void {
   const by =
     caller.kind === 'local'
       ? 'a user of this machine'

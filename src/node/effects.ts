@@ -9,14 +9,14 @@ import { membershipEffects } from '../membership/effects.ts';
 import { peerEffects } from '../peers/effects.ts';
 import { rollingRestartEffects } from '../rolling-restart/effects.ts';
 import type { Effects } from '../runtime/driver.ts';
-import { type NodeResources, trackUnderWay } from '../runtime/resources.ts';
+import { type NodeResources, trackPendingWork } from '../runtime/resources.ts';
 import { shutdownEffects } from '../shutdown/effects.ts';
 import { tlsMigrationEffects } from '../tls-migration/effects.ts';
 import { prepareNode } from './prepare.ts';
 
 export function createEffects(resources: NodeResources): Effects {
   return {
-    prepare: (_, signal) => trackUnderWay(resources, prepareNode(resources, signal)),
+    prepare: (_, signal) => trackPendingWork(resources, prepareNode(resources, signal)),
     publishEndpoints: (request, signal) => resources.publishEndpoints(request, signal),
     followControl: (request, signal) => followControl(resources, request, signal),
     ...backupEffects(resources),

@@ -7,7 +7,7 @@ import { stopGraceMs } from './node-settings.ts';
  * Stops the etcd that an earlier e2d left running, if this node is stopped before it adopts it. A
  * clean shutdown stops etcd (S16), unless `onExit` is `keep-etcd`.
  */
-export async function endLeftOver(
+export async function stopLeftoverEtcd(
   config: Pick<NodeConfig, 'stateDir' | 'dataDir' | 'name' | 'onExit'>,
 ): Promise<void> {
   if (config.onExit === 'keep-etcd') return;

@@ -4,14 +4,14 @@ import type { StatusReport } from '../../machines/status-report.ts';
 import { systemClock } from '../clock/clock.ts';
 import { hostPort } from '../config/address.ts';
 import type { Endpoint } from '../config/node-config.ts';
-import { FairShare } from '../control/fair-share.ts';
+import { ConnectionLimiter } from '../control/fair-share.ts';
 import { exchangeOne } from '../control/line-exchange.ts';
 import {
   type RemoteControlFiles,
   readRemoteFiles,
-  takeUpRenewed,
+  reloadRenewedCertificates,
 } from '../control/remote-files.ts';
-import { everyContext as context } from '../control/remote-server.ts';
+import { commonTlsOptions as context } from '../control/remote-server.ts';
 import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
 import { answerBackups, type BackupParts } from './backup-service.ts';
 import { written } from './http-text.ts';
@@ -123,7 +123,7 @@ const limits = { requestBytes: 8 * 1024, idleMs: 5_000, wholeMs: 10_000 };
 /** Anyone may connect, so a client that does not read its response loses its slot to the next. */
 const shares = { connections: 64, each: 32 };
 /** How long the metrics are cached. They are large, and no scraper needs them more often. */
-const metricsForMs = 1_000;
+const metricsCacheMs = 1_000;
 
 /**
  * Serves the node's health and metrics. Anyone who can connect may read names and addresses, but
@@ -139,7 +139,7 @@ export async function serveHttp(
   tls: HttpTls | null = null,
 ): Promise<HttpServer> {
   const server = tls === null ? createServer() : await secureServer(tls);
-  const open = new FairShare(shares);
+  const open = new ConnectionLimiter(shares);
   const answer = answerer(node);
   server.on('connection', (socket: Socket) => open.take(socket, socket.remoteAddress ?? ''));
   server.on(tls === null ? 'connection' : 'secureConnection', (socket: Socket) =>
@@ -154,7 +154,7 @@ export async function serveHttp(
   const endRenewal =
     tls === null || !('setSecureContext' in server)
       ? () => undefined
-      : await takeUpRenewed(server, { ...tls, context });
+      : await reloadRenewedCertificates(server, { ...tls, context });
   const bound = server.address();
   return {
     address: hostPort(host, typeof bound === 'object' && bound !== null ? bound.port : port),
@@ -202,7 +202,7 @@ function answerer({ status, standsNow }: HttpNode): (line: string) => Promise<st
     }
     const nowMs = systemClock.nowMs();
     if (nowMs >= metrics.untilMs) {
-      metrics = { ...answerTo(path, question), untilMs: nowMs + metricsForMs };
+      metrics = { ...answerTo(path, question), untilMs: nowMs + metricsCacheMs };
     }
     return written(200, metrics.text, { isHead, type: 'text/plain; version=0.0.4; charset=utf-8' });
   };

@@ -1,5 +1,5 @@
 import type { Clock } from '../clock/clock.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { Log } from '../log/create-log.ts';
 
@@ -46,7 +46,7 @@ export async function keepOpen(
     if (isOpen) stop();
     return tryEveryMs;
   };
-  const { stop } = startLooking(look, { clock, firstAfterMs: tryEveryMs });
+  const { stop } = startPolling(look, { clock, firstAfterMs: tryEveryMs });
   return {
     close: async () => {
       isOver = true;

@@ -7,7 +7,7 @@ import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
 
 /** Why the last e2d of a state dir exited, as it recorded itself. */
-export interface LastEnd {
+export interface LastExitRecord {
   readonly at: Date;
   /** The error that it exited with, or null for a requested stop. */
   readonly problem: { readonly sentence: string; readonly remedy: string | null } | null;
@@ -18,7 +18,7 @@ function pathIn(stateDir: string): string {
 }
 
 /** Records why e2d exits. `thrown` is null for a requested stop. */
-export async function writeLastEnd(stateDir: string, thrown: unknown, at: Date): Promise<void> {
+export async function writeLastExit(stateDir: string, thrown: unknown, at: Date): Promise<void> {
   const error = explainDiskTrouble(thrown, stateDir);
   const remedy = error instanceof E2dError ? (error.remedy ?? codes[error.code]?.remedy) : null;
   const problem = error === null ? null : { sentence: textOf(error), remedy: remedy ?? null };
@@ -26,12 +26,12 @@ export async function writeLastEnd(stateDir: string, thrown: unknown, at: Date):
 }
 
 /** Removes the record. A killed e2d writes none, so an earlier one would be misleading. */
-export async function clearLastEnd(stateDir: string): Promise<void> {
+export async function clearLastExit(stateDir: string): Promise<void> {
   await rm(pathIn(stateDir), { force: true });
 }
 
 /** Returns null if there is no readable record. */
-export async function readLastEnd(stateDir: string): Promise<LastEnd | null> {
+export async function readLastEnd(stateDir: string): Promise<LastExitRecord | null> {
   try {
     const { at, problem } = JSON.parse(await readSmallFile(pathIn(stateDir)));
     const ended = new Date(String(at));

@@ -4,7 +4,7 @@ import { ownStatus, quorumIsHeld } from '../../machines/member/status.ts';
 import { memberName } from '../../machines/quorum.ts';
 import type { MemberMetricsReport } from '../../machines/status-report.ts';
 import type { Clock } from '../clock/clock.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { Log } from '../log/create-log.ts';
 import type { News } from '../runtime/news.ts';
@@ -46,7 +46,7 @@ export class MetricsWatch {
       if (parts.clock.nowMs() >= this.#dueAtMs) await this.#poll(signal);
       return pollEveryMs.troubled;
     };
-    this.stop = startLooking(tick, { clock: parts.clock, firstAfterMs: pollEveryMs.troubled }).stop;
+    this.stop = startPolling(tick, { clock: parts.clock, firstAfterMs: pollEveryMs.troubled }).stop;
   }
 
   /** Receives each step of the statechart. Any sign of trouble brings the next poll forward. */

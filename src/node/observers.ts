@@ -7,10 +7,10 @@ import { membershipObservers } from '../membership/observers.ts';
 import { observePeers } from '../peers/observers.ts';
 import type { Observers } from '../runtime/driver.ts';
 import { observeLoop } from '../runtime/observe-loop.ts';
-import type { NodeSight } from '../runtime/resources.ts';
+import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 import { claimOnReturn } from '../shutdown/claim-on-return.ts';
 
-export function createObservers(resources: NodeSight): Observers {
+export function createObservers(resources: ReadOnlyNodeResources): Observers {
   return {
     observeLoop: () => observeLoop(resources),
     observePeers: () => observePeers(resources),

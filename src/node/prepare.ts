@@ -4,7 +4,7 @@ import {
   backInLineage,
   hasDeparted,
   withoutNeedlessRestore,
-  withoutOldOrder,
+  withoutStaleRollback,
 } from '../../machines/lifecycle/going-back.ts';
 import {
   identityAtStart,
@@ -17,7 +17,7 @@ import type { Prepared } from '../../machines/node/prepared.ts';
 import { deadline } from '../clock/deadline.ts';
 import { explainDiskTrouble } from '../errors/disk-trouble.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { heardNow } from '../peers/unheard.ts';
+import { currentGossipState } from '../peers/unheard.ts';
 import type { FoundEtcd, Host } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
@@ -57,16 +57,16 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
   resources.hasYetToCompare = resources.etcd?.isUncompared === true;
   // Gossip can start while etcd is being located. Nothing is announced until everything is known.
   const meeting = meetPeers(resources, identity);
-  const [found] = await Promise.allSettled([findProgram(host, adoptedPid, signal), meeting]);
+  const [found] = await Promise.allSettled([findEtcdBinary(host, adoptedPid, signal), meeting]);
   await meeting;
   if (found.status === 'rejected') throw found.reason;
   signal.throwIfAborted();
   // The next launch moves the leftovers of the abandoned start aside.
   if (survey.abandonedStart && adoptedPid === null) identity = beforeLaunch(identity);
   if (survey.data.kind !== 'unknown') {
-    identity = withoutOldOrder(await tidy(host, identity), survey.data);
+    identity = withoutStaleRollback(await tidy(host, identity), survey.data);
     identity = withoutNeedlessRestore(identity, survey.data);
-    identity = await wayBackDone(host, identity);
+    identity = await finishUndoingRestore(host, identity);
   }
   const isMoved = identity.movedFrom !== undefined && adoptedPid === null && !identity.mayBeCopy;
   if (isMoved && !(await host.hasLastEtcdEnded())) identity = { ...identity, mayBeCopy: true };
@@ -85,7 +85,7 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
     ...(startedWith === undefined ? {} : { startedWith }),
     ...(fallback && { fallback }),
     ...(tlsListing === null ? {} : { tlsListing }),
-    ...heardNow(resources),
+    ...currentGossipState(resources),
     store: host.snapshots === null ? 'none' : 'unread',
     ...(host.shutdown && identity.lineage && identity.memberId
       ? { shutdownCheck: { kind: 'pending' } }
@@ -98,19 +98,19 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
 /**
  * An installation may take minutes, and peers must not consider a node with a serving etcd missing.
  */
-const programPatienceMs = 60_000;
+const binarySearchTimeoutMs = 60_000;
 
 /**
  * Finds the etcd binary. An etcd that already runs is supervised even without it (S16), and the
  * search is repeated before the next launch.
  */
-async function findProgram(
+async function findEtcdBinary(
   host: Host,
   adoptedPid: number | null,
   signal: AbortSignal,
 ): Promise<FoundEtcd> {
   if (adoptedPid === null) return host.findEtcd(signal);
-  const patience = deadline(programPatienceMs, signal);
+  const patience = deadline(binarySearchTimeoutMs, signal);
   return host.findEtcd(patience).catch(() => ({ version: 'unknown', last: null }));
 }
 
@@ -140,7 +140,7 @@ async function tidy(host: Host, identity: Identity): Promise<Identity> {
  * Finishes undoing a restore that too few nodes joined, if the undo was interrupted before the
  * identity was written. The data there would otherwise be mistaken for the restored data.
  */
-async function wayBackDone(host: Host, identity: Identity): Promise<Identity> {
+async function finishUndoingRestore(host: Host, identity: Identity): Promise<Identity> {
   if (!hasDeparted(identity)) return identity;
   const owner = await host.resumeTakingBack();
   return owner === null ? identity : backInLineage(identity, owner);

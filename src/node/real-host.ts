@@ -18,7 +18,7 @@ import { ChosenEtcd } from '../member/chosen-etcd.ts';
 import { realEtcdHost } from '../member/real-etcd-host.ts';
 import { unheardFile } from '../peers/unheard-file.ts';
 import type { Host } from '../runtime/host.ts';
-import { tellOnce } from '../runtime/tell-once.ts';
+import { throttledLogger } from '../runtime/tell-once.ts';
 import { realShutdownHost } from '../shutdown/real-shutdown-host.ts';
 import { readListing, writeListing } from '../tls-migration/listing-file.ts';
 
@@ -55,7 +55,7 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
       binaries,
       lineage: async () => (await disk.readIdentity())?.lineage ?? null,
       revision: () => revisionOf(endpoints.at(config.urls.clientAdvertise)),
-      onProblem: tellOnce((message) => log.warn({ rule: 'S19' }, message), clock),
+      onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
     });
   const onRunning = ({ record }: RunningEtcd) => {
     certificates?.noteStarted(record.authorities ?? null);
@@ -65,7 +65,7 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
   const etcdVersion = () => chosen.last();
   const host = {
     ...disk,
-    ...realEtcdHost({ ...shared, surveyDisk, onRunning, warnOnce: tellOnce(warn, clock) }),
+    ...realEtcdHost({ ...shared, surveyDisk, onRunning, warnOnce: throttledLogger(warn, clock) }),
     ...realRestoreHost({ ...shared, receipts, snapshots }),
     snapshots,
     certificates,

@@ -1,29 +1,29 @@
 import { asyncScheduler } from 'rxjs';
 import type { LogPosition } from '../../machines/backup/snapshot-order.ts';
-import type { Identity, RestoreOrder } from '../../machines/facts.ts';
-import { refuseOrder } from '../../machines/restore-requests/refuse-request.ts';
+import type { Identity, OperatorRestoreRequest } from '../../machines/facts.ts';
+import { refuseRestoreRequest } from '../../machines/restore-requests/refuse-request.ts';
 import { removeStaleScratch } from '../backup/restore/offline/scratch-folder.ts';
-import { clearProvingFolder } from '../backup/restore/proving-folder.ts';
+import { clearRestoreTestDir } from '../backup/restore/proving-folder.ts';
 import { checkTls } from '../certificates/check-tls.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { storeReportOf } from '../config/store-report.ts';
 import type { ControlMethods, ControlParameters } from '../control/requests.ts';
-import { type RoomWatch, watchRoom } from '../defrag/database-room.ts';
+import { type DatabaseUsageWatch, watchDatabaseUsage } from '../defrag/database-room.ts';
 import type { OwnMachine } from '../discovery/own-machine.ts';
 import { markPlaceOf } from '../disk/machine-mark.ts';
-import { diskIsThere, type MissingDisk } from '../disk/missing-disk.ts';
+import { type MissingDisk, waitForDisk } from '../disk/missing-disk.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { ensureDataDir } from '../etcd/data-dir/ensure-data-dir.ts';
-import { surveyDataDir } from '../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../etcd/data-dir/own-data.ts';
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
 import type { Log } from '../log/create-log.ts';
 import { compareMembers } from '../member/compare-members.ts';
 import type { GossipKeysReport } from '../peers/gossip-keys.ts';
 import type { PeerGossip } from '../peers/peer-gossip.ts';
 import type { RealPeersOptions } from '../peers/real-peers.ts';
-import { readyOrHeard, type Waiting } from '../peers/wait-in-gossip.ts';
+import { prepareWhileGossiping, type Waiting } from '../peers/wait-in-gossip.ts';
 import { preflightMethod } from '../rolling-restart/preflight/preflight-method.ts';
 import { membersKnownTo } from '../runtime/cadence.ts';
 import type { Driver, DriverEntry } from '../runtime/driver.ts';
@@ -36,7 +36,7 @@ import type { BackupParts } from './backup-service.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
 import { type Connections, openConnections } from './connections.ts';
 import type { NodeControl } from './control.ts';
-import { endLeftOver } from './end-left-over.ts';
+import { stopLeftoverEtcd } from './end-left-over.ts';
 import { failureOf } from './failure.ts';
 import type { HttpNode } from './http-server.ts';
 import { MetricsWatch } from './metrics-watch.ts';
@@ -75,7 +75,7 @@ export async function runNode(
     const onMissing = ({ problem, remedy }: MissingDisk) =>
       control.waitFor({ sentence: `a disk is missing: ${problem}.`, remedy }, config);
     const place = markPlaceOf(config);
-    if (!(await diskIsThere(config.stateDir, place, { log, signal, onMissing }))) return null;
+    if (!(await waitForDisk(config.stateDir, place, { log, signal, onMissing }))) return null;
     await prepare(config, { log, control });
     return config;
   };
@@ -84,9 +84,9 @@ export async function runNode(
     control.waitFor({ sentence: message, remedy }, config);
   try {
     const waiting = { log, signal, openKeys, reload, onTrouble };
-    const config = await readyOrHeard(first, getReady, waiting);
+    const config = await prepareWhileGossiping(first, getReady, waiting);
     if (config === null) {
-      await endLeftOver(first);
+      await stopLeftoverEtcd(first);
       return 0;
     }
     const owned = new Owned();
@@ -110,7 +110,7 @@ async function prepare(
   await ensureDataDir(config.dataDir);
   await control.takeStateDir(config.stateDir);
   // Clean up first, because the later steps may need the disk space.
-  await clearProvingFolder(config.stateDir).catch((problem: unknown) =>
+  await clearRestoreTestDir(config.stateDir).catch((problem: unknown) =>
     log.warn({ rule: 'S19' }, `What is left of a proof stays for now: ${textOf(problem)}`),
   );
   await removeStaleScratch(config.stateDir).catch((problem: unknown) =>
@@ -129,7 +129,7 @@ interface LifeParts {
 
 async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts): Promise<number> {
   let lastThrown: unknown = null;
-  const machine = owned.add(await inItsCloud(config, { log, stop, control }), endWatch);
+  const machine = owned.add(await identifyCloudMachine(config, { log, stop, control }), endWatch);
   const settings = settingsOf(config, { ...drawn(), ...machine?.place });
   const journal = owned.add(recordingOf(config, settings, log), (one) => one.close());
   const inspection = new Inspection(systemClock);
@@ -166,7 +166,10 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
     record,
   });
   const { driver, resources } = owned.add(node, (one) => one.release());
-  const room = owned.add(watchRoom(resources.own, { clock: systemClock, log, driver }), endWatch);
+  const room = owned.add(
+    watchDatabaseUsage(resources.own, { clock: systemClock, log, driver }),
+    endWatch,
+  );
   const sources = { node, host, reach, journal, inspection, metrics, room };
   const status = () => statusOf(config, sources, [gossipKeys, machine]);
   const methods = {
@@ -195,7 +198,7 @@ interface StatusSources {
   readonly journal: ReturnType<typeof recordingOf>;
   readonly inspection: Inspection;
   readonly metrics: MetricsWatch;
-  readonly room: RoomWatch;
+  readonly room: DatabaseUsageWatch;
 }
 
 type WarningSource = { warnings(): readonly string[] } | null;
@@ -313,7 +316,7 @@ function restoreMethods(
     store: (_, caller) => snapshots && storeReportOf(snapshots, process.env, caller.kind),
     obstacle: ({ order }) => ({ sentence: obstacleTo(driver, order) }),
     restore: ({ order, leftBehind }) => {
-      const accepted = takeOrder(driver, order);
+      const accepted = acceptRestoreRequest(driver, order);
       receipts.expect(leftBehind ?? null);
       return accepted;
     },
@@ -325,12 +328,17 @@ function restoreMethods(
  * Returns why a restore request would be refused now, or null. The CLI checks this before it asks
  * the operator for confirmation.
  */
-function obstacleTo(driver: Driver, order: RestoreOrder | undefined): string | null {
-  return order === undefined ? 'no order is given' : refuseOrder(driver.snapshot.context, order);
+function obstacleTo(driver: Driver, order: OperatorRestoreRequest | undefined): string | null {
+  return order === undefined
+    ? 'no order is given'
+    : refuseRestoreRequest(driver.snapshot.context, order);
 }
 
 /** Passes an operator's request to the chart, or throws `E2D_RESTORE_REFUSED` with the reason. */
-function takeOrder(driver: Driver, order: RestoreOrder | undefined): { readonly accepted: true } {
+function acceptRestoreRequest(
+  driver: Driver,
+  order: OperatorRestoreRequest | undefined,
+): { readonly accepted: true } {
   const obstacle = obstacleTo(driver, order);
   if (order === undefined || obstacle !== null) {
     throw new E2dError(`${obstacle}`, { code: 'E2D_RESTORE_REFUSED', remedy: refusedRemedy });
@@ -378,13 +386,13 @@ function cloudWork(log: Log, machine: OwnMachine | null): CloudWork {
 /**
  * Loaded lazily, only if discovery is configured. A node with data does not wait for the answer.
  */
-async function inItsCloud(
+async function identifyCloudMachine(
   config: NodeConfig,
   { log, stop, control }: Pick<LifeParts, 'log' | 'stop' | 'control'>,
 ): Promise<OwnMachine | null> {
   const { methods } = config.discovery;
   if (methods.length === 0) return null;
-  const isAwaited = (await surveyDataDir(config.dataDir)).data.kind === 'none';
+  const isAwaited = (await inspectDataDir(config.dataDir)).data.kind === 'none';
   if (isAwaited) {
     await control.waitFor({ sentence: 'its cloud is to say which machine this is.' }, config);
   }

@@ -7,8 +7,8 @@ import { deadline } from '../clock/deadline.ts';
 import { locateEtcd } from '../etcd/binaries/locate.ts';
 import { progressLines } from '../etcd/binaries/progress-lines.ts';
 import { listEngines } from './engines.ts';
-import { layProgram } from './program.ts';
-import { projectFolder, readAbout } from './project.ts';
+import { copyProgram } from './program.ts';
+import { projectFolder, readPackageMetadata } from './project.ts';
 
 const installWithinMs = 600_000;
 
@@ -43,7 +43,7 @@ const [target = join(projectFolder, `e2d-${process.platform}-${process.arch}`), 
 const folder = mkdtempSync(join(tmpdir(), 'e2d-binary-'));
 try {
   const program = join(folder, 'program');
-  layProgram(program, readAbout());
+  copyProgram(program, readPackageMetadata());
   cpSync(node ?? process.execPath, join(folder, 'node'));
   const etcd = etcdBinDir ?? (await ownEtcd());
   for (const name of names.filter((one) => existsSync(join(etcd, one)))) {

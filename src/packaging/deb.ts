@@ -17,8 +17,8 @@ import { fishCompletion } from '../cli/completion/fish.ts';
 import { zshCompletion } from '../cli/completion/zsh.ts';
 import { manPage } from './man-page.ts';
 import { optionsFile } from './options-file.ts';
-import { layProgram, writeInto } from './program.ts';
-import { type About, projectFolder, readAbout } from './project.ts';
+import { copyProgram, writeInto } from './program.ts';
+import { type About, projectFolder, readPackageMetadata } from './project.ts';
 
 /** The service's directories, matching its systemd unit. */
 const places = { 'data-dir': '/var/lib/e2d/etcd', 'etcd-cache-dir': '/var/cache/e2d' };
@@ -49,7 +49,7 @@ function control({ version, description, engines }: About): string {
 
 /** Writes the package's contents into a directory that represents `/`. */
 function lay(folder: string, about: About): void {
-  layProgram(join(folder, 'usr/lib/e2d'), about);
+  copyProgram(join(folder, 'usr/lib/e2d'), about);
   writeInto(folder, {
     'usr/share/e2d/e2d.yaml': optionsFile(places),
     'usr/lib/systemd/system/e2d.service': unit('e2d.service'),
@@ -73,7 +73,7 @@ function lay(folder: string, about: About): void {
 }
 
 /** `npm run build:deb [-- FOLDER [VERSION]]` builds a package for Debian and its derivatives. */
-const about = readAbout();
+const about = readPackageMetadata();
 const [target = projectFolder, version = about.version] = process.argv.slice(2);
 const folder = mkdtempSync(join(tmpdir(), 'e2d-deb-'));
 try {

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { layProgram, writeInto } from './program.ts';
-import { type About, projectFolder, readAbout } from './project.ts';
+import { copyProgram, writeInto } from './program.ts';
+import { type About, projectFolder, readPackageMetadata } from './project.ts';
 
 /**
  * `npm run build:npm [-- FOLDER]` builds a package without dependencies, so it installs offline. A
@@ -13,7 +13,7 @@ import { type About, projectFolder, readAbout } from './project.ts';
  * Adds e2db to the package. Its dependencies are optional peers: applications that use e2db install
  * them, and users who only run e2d do not need them.
  */
-function layLibrary(place: string, { exports, dependencies }: About): void {
+function copyLibrary(place: string, { exports, dependencies }: About): void {
   const library = join(place, 'dist/e2db');
   cpSync(join(projectFolder, 'dist/e2db/index.js'), join(library, 'index.js'));
   const tsc = join(projectFolder, 'node_modules/typescript/bin/tsc');
@@ -32,9 +32,9 @@ function layLibrary(place: string, { exports, dependencies }: About): void {
 const [target = projectFolder] = process.argv.slice(2);
 const folder = mkdtempSync(join(tmpdir(), 'e2d-npm-'));
 try {
-  const about = readAbout();
-  layProgram(folder, about);
-  layLibrary(folder, about);
+  const about = readPackageMetadata();
+  copyProgram(folder, about);
+  copyLibrary(folder, about);
   const options = ['--silent', '--pack-destination', resolve(target)];
   execFileSync('npm', ['pack', ...options], { cwd: folder, stdio: 'inherit' });
 } finally {

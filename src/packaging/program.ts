@@ -15,7 +15,7 @@ function built(): readonly string[] {
 const parts = ['dist/inspect-page', 'visualizations', 'docs/sbom.cdx.json'];
 
 /** Copies the built program into a directory, from which it runs with only Node.js. */
-export function layProgram(folder: string, about: About): void {
+export function copyProgram(folder: string, about: About): void {
   for (const part of [...built(), ...parts]) {
     cpSync(join(projectFolder, part), join(folder, part), { recursive: true });
   }

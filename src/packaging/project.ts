@@ -15,6 +15,6 @@ export interface About {
   readonly dependencies: Readonly<Record<string, string>>;
 }
 
-export function readAbout(): About {
+export function readPackageMetadata(): About {
   return JSON.parse(readFileSync(join(projectFolder, 'package.json'), 'utf8'));
 }

@@ -57,7 +57,7 @@ const indexOf = (names: readonly string[]) =>
 
 /** To keep the metadata short, 0 stands for a value that can be derived from other fields. */
 const told = z.literal(0);
-const textOrTold = z.union([text, told]);
+const textOrDerived = z.union([text, told]);
 
 /**
  * The fields are: id, SHA-256 in base64url, revision, the lineage to replace (0: the node's own),
@@ -70,7 +70,7 @@ const snapshotSchema = z
     text,
     z.string().regex(/^[\w-]{43}$/),
     z.int().nonnegative(),
-    textOrTold.nullable(),
+    textOrDerived.nullable(),
     z.literal([0, 1]).optional(),
     z.union([text, z.literal(0)]).optional(),
     z.int().nonnegative().optional(),
@@ -81,9 +81,9 @@ const snapshotSchema = z
 
 /** The id (0: it is the node's lineage), the stage, and the nonce (0: it is in the id). */
 const voteSchema = z.union([
-  z.tuple([textOrTold, indexOf(stages)]),
-  z.tuple([textOrTold, indexOf(stages), textOrTold, z.array(text).max(16)]),
-  z.tuple([textOrTold, indexOf(stages), textOrTold, z.array(text).max(16), snapshotSchema]),
+  z.tuple([textOrDerived, indexOf(stages)]),
+  z.tuple([textOrDerived, indexOf(stages), textOrDerived, z.array(text).max(16)]),
+  z.tuple([textOrDerived, indexOf(stages), textOrDerived, z.array(text).max(16), snapshotSchema]),
 ]);
 
 /** Term and index of the last entry, and whether it is an older copy. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FormerMember } from '../../machines/facts.ts';
-import { startLooking } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/keep-looking.ts';
 import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
@@ -34,7 +34,7 @@ export class FormerMembers {
     this.#former = former;
     if (former.length === 0) return;
     const { clock } = this.#resources;
-    this.#looking = startLooking((signal) => this.#look(signal), { clock, firstAfterMs: 0 });
+    this.#looking = startPolling((signal) => this.#look(signal), { clock, firstAfterMs: 0 });
   }
 
   stop(): void {

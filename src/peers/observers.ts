@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { distinctUntilChanged, map, merge, NEVER, type Observable, switchMap } from 'rxjs';
 import type { NodeEvent } from '../../machines/node/events.ts';
-import type { NodeSight } from '../runtime/resources.ts';
-import { askUnheard$, heardNow } from './unheard.ts';
+import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
+import { askUnheard$, currentGossipState } from './unheard.ts';
 
 /** Includes the gossip keys: a separate observer would break the replay of older event logs. */
-export function observePeers(resources: NodeSight): Observable<NodeEvent> {
+export function observePeers(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
   return merge(observeGossip(resources), observeGossipKeys(resources));
 }
 
-function observeGossip(resources: NodeSight): Observable<NodeEvent> {
+function observeGossip(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
   const { clock, gossip$ } = resources;
   return gossip$.pipe(
     switchMap((gossip) =>
@@ -17,13 +17,13 @@ function observeGossip(resources: NodeSight): Observable<NodeEvent> {
         ? NEVER
         : merge(gossip.peers$(), gossip.looks$, askUnheard$(resources), NEVER),
     ),
-    map(() => heardNow(resources)),
+    map(() => currentGossipState(resources)),
     distinctUntilChanged((before, after) => isDeepStrictEqual(before, after)),
     map((heard) => ({ type: 'gossip.changed', atMs: clock.nowMs(), ...heard })),
   );
 }
 
-function observeGossipKeys({ gossipKeys, clock }: NodeSight): Observable<NodeEvent> {
+function observeGossipKeys({ gossipKeys, clock }: ReadOnlyNodeResources): Observable<NodeEvent> {
   const readings$ = gossipKeys?.readings$ ?? NEVER;
   return readings$.pipe(
     map((reading) => ({ type: 'gossipKeys.read', atMs: clock.nowMs(), reading })),

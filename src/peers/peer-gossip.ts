@@ -16,7 +16,7 @@ import { decodeAnnouncement, encodeAnnouncement } from './announcement-codec.ts'
 
 const leaveTimeoutMs = 1_500;
 /** The most gossip warnings in a status, because anyone can send unreadable messages. */
-const mostWarnings = 5;
+const maxGossipWarnings = 5;
 
 const untold =
   'The other nodes cannot be told what this one does: its name and addresses are too long.';
@@ -200,8 +200,8 @@ export class PeerGossip {
    */
   warnings(): readonly string[] {
     const problems = this.#gossip.standingProblems().map(({ message }) => message);
-    const more = problems.length - mostWarnings;
-    const told = problems.slice(0, mostWarnings).map((message) => `gossip: ${message}`);
+    const more = problems.length - maxGossipWarnings;
+    const told = problems.slice(0, maxGossipWarnings).map((message) => `gossip: ${message}`);
     const others = more > 0 ? [`gossip: the same goes for ${more} other addresses`] : [];
     const own = this.#untold === null ? [] : [this.#untold];
     return [...own, ...(this.#discovery?.warnings() ?? []), ...told, ...others];

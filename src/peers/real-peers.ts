@@ -30,7 +30,7 @@ export async function meetRealPeers(
   const place = { stateDir: config.stateDir, log };
   const known = await readKnownAddresses(place);
   const peers = await PeerGossip.start(identity.name, pool, { known, log }).catch((problem) => {
-    throw problem instanceof GossipError ? cannotGossip(problem) : problem;
+    throw problem instanceof GossipError ? gossipStartError(problem) : problem;
   });
   keepKnownAddresses(peers.addresses$(), place);
   const { discovery, gossip, requiredSize } = config;
@@ -58,7 +58,7 @@ export async function meetRealPeers(
  * Returns the error for gossip that cannot start. An address in use gets no remedy, because it may
  * be free a minute later.
  */
-function cannotGossip(cause: GossipError): E2dError {
+function gossipStartError(cause: GossipError): E2dError {
   const isTaken = cause.code === 'GOSSIP_ADDRESS_IN_USE';
   return new E2dError(`This node cannot gossip: ${cause.message}.`, {
     code: 'E2D_GOSSIP_ADDR',

@@ -1,13 +1,13 @@
 import { type Observable, of } from 'rxjs';
 import type { Peer, Unheard } from '../../machines/facts.ts';
-import { isEverybodys } from '../../machines/quorum.ts';
+import { isLoopbackPeerUrl } from '../../machines/quorum.ts';
 import { parseAddress } from '../config/address.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { isDistrust, isForUsers, toEtcdFault } from '../etcd/client/etcd-fault.ts';
+import { isCertificateError, isEtcdAuthError, toEtcdFault } from '../etcd/client/etcd-fault.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import type { UnheardEtcd } from '../runtime/host.ts';
 import { clientUrlAt } from '../runtime/host-of.ts';
-import type { NodeSight } from '../runtime/resources.ts';
+import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 
 const askEveryMs = 1_000;
 const askTimeoutMs = 1_000;
@@ -20,22 +20,22 @@ interface Heard {
 }
 
 /** Includes unheard etcds only once all required nodes are present. Nothing acts on them before. */
-export function heardNow(resources: NodeSight): Heard {
+export function currentGossipState(resources: ReadOnlyNodeResources): Heard {
   const { gossip, unheard: known } = resources;
   const undiscovered = gossip?.discoveryProblems() ?? [];
   const peers = gossip?.peers() ?? [];
   const heard = { peers, ...(undiscovered.length === 0 ? {} : { undiscovered }) };
-  if (!areAllHere(peers, resources)) return heard;
-  const silent = silentUrls(resources);
+  if (!areAllNodesPresent(peers, resources)) return heard;
+  const silent = clientUrlsWithoutPeer(resources);
   const unheard = silent.some((url) => !known.has(url))
     ? 'unasked'
     : silent.filter((url) => known.get(url) !== null);
   return unheard.length === 0 ? heard : { ...heard, unheard };
 }
 
-function areAllHere(
+function areAllNodesPresent(
   peers: readonly Peer[],
-  { config, requiredSize = config.requiredSize }: NodeSight,
+  { config, requiredSize = config.requiredSize }: ReadOnlyNodeResources,
 ): boolean {
   return 1 + peers.filter(({ liveness }) => liveness === 'alive').length >= requiredSize;
 }
@@ -45,7 +45,7 @@ function areAllHere(
  * emits after each round. An etcd that stops answering may only be restarting, so it stays listed
  * until a peer appears at its address, even across a restart of this machine (S7).
  */
-export function askUnheard$(resources: NodeSight): Observable<unknown> {
+export function askUnheard$(resources: ReadOnlyNodeResources): Observable<unknown> {
   const { endpoints, gossip, host, unheard, scheduler } = resources;
   const asked = new Set<string>();
   let written = JSON.stringify([...unheard]);
@@ -71,12 +71,12 @@ export function askUnheard$(resources: NodeSight): Observable<unknown> {
     );
   };
   const round = async (signal: AbortSignal) => {
-    if (!areAllHere(gossip?.peers() ?? [], resources)) {
+    if (!areAllNodesPresent(gossip?.peers() ?? [], resources)) {
       // Forget negative results, because an etcd may appear there before it matters again.
       for (const [url, found] of unheard) if (found === null) unheard.delete(url);
       return;
     }
-    const urls = silentUrls(resources);
+    const urls = clientUrlsWithoutPeer(resources);
     // A peer that reappears and later disappears is probed again. An entry that was remembered from
     // before the start stays until its address is known again.
     for (const url of asked) {
@@ -94,7 +94,7 @@ async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<Unhe
     return { clusterId };
   } catch (problem) {
     const fault = toEtcdFault(problem);
-    return isDistrust(fault) || isForUsers(fault) ? { clusterId: null } : null;
+    return isCertificateError(fault) || isEtcdAuthError(fault) ? { clusterId: null } : null;
   }
 }
 
@@ -105,7 +105,7 @@ async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<Unhe
  */
 function lasting(
   found: UnheardEtcd | null | undefined,
-  { voters, belonging: { clusterId: own } }: Pick<NodeSight, 'voters' | 'belonging'>,
+  { voters, belonging: { clusterId: own } }: Pick<ReadOnlyNodeResources, 'voters' | 'belonging'>,
 ): UnheardEtcd | null {
   if (found === null || found === undefined || voters.length > 0) return null;
   const isOther = own === null || (found.clusterId !== null && found.clusterId !== own);
@@ -113,12 +113,13 @@ function lasting(
 }
 
 /** Returns the client URLs on the hosts where gossip sees no node. */
-function silentUrls({ gossip, config }: NodeSight): readonly string[] {
+function clientUrlsWithoutPeer({ gossip, config }: ReadOnlyNodeResources): readonly string[] {
   const urls = (gossip?.search().silent ?? []).flatMap((address) => {
     const host = parseAddress(address)?.host ?? null;
     return host === null ? [] : [clientUrlAt(host, config.urls.clientAdvertise)];
   });
   // An etcd at our own address is not another node (S22).
-  const isElsewhere = (url: string) => url !== config.urls.clientAdvertise && !isEverybodys(url);
+  const isElsewhere = (url: string) =>
+    url !== config.urls.clientAdvertise && !isLoopbackPeerUrl(url);
   return [...new Set(urls)].filter(isElsewhere);
 }

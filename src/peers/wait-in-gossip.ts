@@ -5,10 +5,10 @@ import { seatsOf } from '../../machines/membership/size.ts';
 import type { Announcement } from '../../machines/node/announcement.ts';
 import { e2dVersion } from '../config/e2d-version.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import { explainDiskTrouble, takesNoWrites } from '../errors/disk-trouble.ts';
+import { explainDiskTrouble, isDiskUnwritable } from '../errors/disk-trouble.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
-import { surveyDataDir } from '../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../etcd/data-dir/own-data.ts';
 import type { Log } from '../log/create-log.ts';
 import type { GossipKeys } from './gossip-keys.ts';
 
@@ -39,7 +39,7 @@ export interface Waiting {
  * Resolves to null if `signal` fires first. Rejects on any other error. It also rejects if this
  * node is not a member that peers could miss, unless the error is an unwritable disk.
  */
-export async function readyOrHeard<T>(
+export async function prepareWhileGossiping<T>(
   first: NodeConfig,
   getReady: (config: NodeConfig) => Promise<T>,
   waiting: Waiting,
@@ -55,9 +55,9 @@ export async function readyOrHeard<T>(
       } catch (thrown) {
         const problem = explainDiskTrouble(thrown, config.stateDir);
         if (!(problem instanceof E2dError)) throw thrown;
-        const isUnwritable = takesNoWrites(problem.cause);
+        const isUnwritable = isDiskUnwritable(problem.cause);
         if (!isUnwritable && !passing.has(problem.code)) throw thrown;
-        heard ??= await heardAsMember(config, waiting);
+        heard ??= await joinGossipAsMember(config, waiting);
         if (heard === null && !isUnwritable) throw thrown;
         const remedy = problem.remedy ?? '';
         // Compare the remedy if there is one, because the message may name a new temporary file.
@@ -95,14 +95,14 @@ interface Heard {
 }
 
 /** Joins gossip as the member whose data is here. Null if there is none, or gossip cannot start. */
-async function heardAsMember(
+async function joinGossipAsMember(
   config: NodeConfig,
   { log, openKeys }: Waiting,
 ): Promise<Heard | null> {
   const identity = await readIdentity(config.stateDir).catch(() => null);
   const isMember = identity !== null && identity.memberId !== null && identity.plan === null;
   if (!isMember || (config.requiredSize === 1 && seatsOf(identity) === 1)) return null;
-  const { data } = await surveyDataDir(config.dataDir);
+  const { data } = await inspectDataDir(config.dataDir);
   if (data.kind !== 'readable') return null;
   const keys = await openKeys(config);
   const following = keys?.follow();

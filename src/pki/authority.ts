@@ -153,7 +153,7 @@ export function openAuthority({ certificate, key }: KeyPair): Authority {
         );
       }
       const content = (publicKey: KeyObject) =>
-        contentAgain(signer, previous, { ...options, publicKey, isSameIssuer: true });
+        renewedContent(signer, previous, { ...options, publicKey, isSameIssuer: true });
       if (given === undefined) return withNewKey(algorithmOf(keyIn(previous)), content);
       const publicKey = createPublicKey(readPrivateKey(given, 'E2D_PKI_FILE'));
       refuseFlawed(publicKey);
@@ -169,7 +169,7 @@ export function openAuthority({ certificate, key }: KeyPair): Authority {
       const isSameIssuer = hasSigned(signer, old);
       return signLeaf(
         signer,
-        contentAgain(signer, previous, { ...options, publicKey, isSameIssuer }),
+        renewedContent(signer, previous, { ...options, publicKey, isSameIssuer }),
       );
     },
   };
@@ -195,7 +195,7 @@ function newContent(
 }
 
 /** Returns the old certificate's content, for this CA to sign with the given public key. */
-function contentAgain(
+function renewedContent(
   { certificate: issuer }: Signer,
   old: Certificate,
   options: Omit<RenewOptions, 'key'> & Pick<RenewedExtensions, 'publicKey' | 'isSameIssuer'>,

@@ -44,7 +44,7 @@ export function filesOf(pair: KeyPair, { certFile, keyFile }: PairFiles): readon
  * and lists all existing files. `forced` is the full command that sets it. Rejects with
  * `E2D_PKI_FILE` if two paths are the same.
  */
-export async function makeWay(
+export async function checkOutputPaths(
   paths: readonly string[],
   { force, forced }: { readonly force: boolean; readonly forced: string },
 ): Promise<void> {
@@ -54,10 +54,10 @@ export async function makeWay(
   }
   if (force) return;
   const found = await Promise.all(paths.map(isThere));
-  const inTheWay = paths.filter((_, at) => found[at] === true);
-  if (inTheWay.length === 0) return;
-  const verb = inTheWay.length === 1 ? 'is' : 'are';
-  const message = `Nothing was written, because ${inTheWay.join(', ')} ${verb} there already.`;
+  const describeExistingData = paths.filter((_, at) => found[at] === true);
+  if (describeExistingData.length === 0) return;
+  const verb = describeExistingData.length === 1 ? 'is' : 'are';
+  const message = `Nothing was written, because ${describeExistingData.join(', ')} ${verb} there already.`;
   throw new E2dError(message, {
     code: 'E2D_PKI_EXISTS',
     remedy: `Name another place, or replace them: ${forced}`,

@@ -55,7 +55,7 @@ export interface Flaw {
 export const clockSkewMs = 5 * 60_000;
 
 const leastRsaBits = 2048;
-const mostNamesTold = 20;
+const maxNamesShown = 20;
 
 /** Returns all problems with a certificate and its key, in the order of the checks. */
 export function examine(request: Examination): readonly Flaw[] {
@@ -266,8 +266,8 @@ function hostFlaws({ x509, names }: Certificate, request: Examination): readonly
   const missing = hosts.filter((host) => !isNamed(x509, host));
   if (missing.length === 0) return [];
   const known = [...names.dns, ...names.ips];
-  const more = known.length > mostNamesTold ? ` and ${known.length - mostNamesTold} more` : '';
-  const named = known.slice(0, mostNamesTold).join(', ');
+  const more = known.length > maxNamesShown ? ` and ${known.length - maxNamesShown} more` : '';
+  const named = known.slice(0, maxNamesShown).join(', ');
   const has = known.length === 0 ? 'it names no host at all' : `it names ${named}${more}`;
   return [
     flaw('wrong-host', certificate, {

@@ -28,7 +28,7 @@ export function expiryOf(certificates: readonly Certificate[], now: Date): Expir
 }
 
 /** Returns the warning about an expiring file, including `advice`. Null if no warning is due. */
-export function expirySentence(
+export function expiryWarning(
   path: string,
   { stage, leftMs, notAfter }: Expiry,
   advice: string,

@@ -62,7 +62,7 @@ export interface RenewedExtensions extends Pick<LeafExtensions, 'publicKey' | 'i
  * Issuer-specific extensions: where to find the issuer and its revocation lists, and which logs
  * recorded the certificate.
  */
-const issuersOwn: readonly string[] = [
+const issuerSpecificExtensions: readonly string[] = [
   '2.5.29.18',
   '2.5.29.31',
   '2.5.29.46',
@@ -81,7 +81,7 @@ export function renewedExtensions(
   const dropped: readonly string[] = [
     extensionOids.subjectKeyIdentifier,
     extensionOids.authorityKeyIdentifier,
-    ...(isSameIssuer ? [] : issuersOwn),
+    ...(isSameIssuer ? [] : issuerSpecificExtensions),
   ];
   const kept = (old.extensions ?? []).filter(({ extnID }) => !dropped.includes(extnID));
   return [...kept, subjectKeyIdentifier(publicKey), authorityKeyIdentifier(issuer)];

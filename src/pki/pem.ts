@@ -9,7 +9,7 @@ export interface PemBlock {
  * The maximum number of certificates per file. Each takes a millisecond to parse, and chain
  * building considers all of them. It is far more than a CA rotation or a chain needs.
  */
-export const mostCertificates = 64;
+export const maxCertificatesPerFile = 64;
 
 const block = /-----BEGIN ([A-Z0-9 ]{1,40})-----([^-]*)-----END \1-----/g;
 

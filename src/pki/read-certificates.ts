@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { E2dError } from '../errors/e2d-error.ts';
-import { mostCertificates } from './pem.ts';
+import { maxCertificatesPerFile } from './pem.ts';
 
 /** The parsed, unverified content of a certificate. */
 export interface Certificate {
@@ -63,9 +63,9 @@ const certificateBlock = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE--
  */
 export function readCertificates(pem: string | Buffer): readonly Certificate[] {
   const blocks = pem.toString().match(certificateBlock) ?? [];
-  if (blocks.length <= mostCertificates) return blocks.map(readOne);
+  if (blocks.length <= maxCertificatesPerFile) return blocks.map(readOne);
   throw unusable(
-    `The file holds ${blocks.length} certificates, and at most ${mostCertificates} are read.`,
+    `The file holds ${blocks.length} certificates, and at most ${maxCertificatesPerFile} are read.`,
   );
 }
 

@@ -5,7 +5,7 @@ import { signedCertificate, type Validity, validityFrom } from './certificate.ts
 import { subjectIn } from './distinguished-names.ts';
 import { pkiFailure } from './failure.ts';
 import { keyFlaw, readPrivateKey } from './keys.ts';
-import { mostCertificates, pemBlocks } from './pem.ts';
+import { maxCertificatesPerFile, pemBlocks } from './pem.ts';
 
 /** A CA key and its certificate. */
 export interface Signer extends Validity {
@@ -59,7 +59,7 @@ export function openSigner(certificates: string, keyPem: string): Signer {
 /** Signs a certificate. Throws `E2D_PKI_AUTHORITY` if the CA is not currently valid. */
 export function signLeaf(signer: Signer, content: LeafContent): SignedCertificate {
   const { now, lifetimeMs, subject, publicKey, extensions } = content;
-  refuseOutside(signer, now);
+  refuseInvalidCa(signer, now);
   const wanted = validityFrom(now, lifetimeMs);
   const isCutShort = wanted.notAfter > signer.notAfter;
   const notAfter = isCutShort ? signer.notAfter : wanted.notAfter;
@@ -84,7 +84,7 @@ export function hasSigned({ x509: authority }: Signer, pem: string): boolean {
   }
 }
 
-function refuseOutside({ commonName, notBefore, notAfter }: Signer, now: Date): void {
+function refuseInvalidCa({ commonName, notBefore, notAfter }: Signer, now: Date): void {
   const authority = `The authority ${JSON.stringify(commonName)}`;
   if (now >= notAfter) throw refusal(`${authority} has expired at ${notAfter.toISOString()}.`);
   if (now >= notBefore) return;
@@ -99,10 +99,10 @@ function ownCertificate(text: string, key: KeyObject): X509Certificate {
   if (blocks.length === 0) {
     throw refusal('What was given as the certificate of the authority holds none in PEM.');
   }
-  if (blocks.length > mostCertificates) {
+  if (blocks.length > maxCertificatesPerFile) {
     throw refusal(
       `What was given as the certificate of the authority holds ${blocks.length} of them, ` +
-        `and at most ${mostCertificates} are read.`,
+        `and at most ${maxCertificatesPerFile} are read.`,
     );
   }
   for (const { der } of blocks) {

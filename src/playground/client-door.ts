@@ -5,7 +5,7 @@ const host = '127.0.0.1';
 const usualPort = 2379;
 
 /** A TCP proxy that gives the user's own client one address for a serving member. */
-export class ClientDoor {
+export class ClientProxy {
   readonly #server: Server;
   readonly #open = new Set<Socket>();
 
@@ -14,9 +14,9 @@ export class ClientDoor {
   }
 
   /** Listens on the default port if it is free. `choose` returns a member as `host:port`. */
-  static async open(choose: () => string): Promise<ClientDoor> {
+  static async open(choose: () => string): Promise<ClientProxy> {
     const server = createServer((near) => door.#join(near, choose()));
-    const door = new ClientDoor(server);
+    const door = new ClientProxy(server);
     await listen(server, usualPort).catch(() => listen(server, 0));
     return door;
   }

@@ -15,7 +15,7 @@ const listenersSchema = z.array(
 );
 
 /** The directory of a cluster that persists between playgrounds, including its addresses. */
-export class KeptFolder {
+export class KeptDirectory {
   readonly folder: string;
   readonly listeners: readonly Listeners[];
   readonly #lock: StateLock;
@@ -33,7 +33,7 @@ export class KeptFolder {
    * `E2D_ALREADY_RUNNING` if another playground is using it, and `E2D_BAD_CONFIG` if its contents
    * do not match the request.
    */
-  static async open(folder: string, size: number): Promise<KeptFolder> {
+  static async open(folder: string, size: number): Promise<KeptDirectory> {
     refuseLongPath(folder);
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await refuseOthers(folder);
@@ -47,7 +47,7 @@ export class KeptFolder {
     });
     try {
       killAllIn(folder);
-      return new KeptFolder(folder, await listenersIn(folder, size), lock);
+      return new KeptDirectory(folder, await listenersIn(folder, size), lock);
     } catch (error) {
       await lock.release();
       throw error;

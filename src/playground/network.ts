@@ -26,7 +26,7 @@ export interface NetworkOptions {
 const namespaceFolder = '/run/netns';
 
 /** Returns why this machine cannot partition nodes and how to fix that, or null if it can. */
-export function obstacleToCuts(): string | null {
+export function partitionBlocker(): string | null {
   if (process.getuid?.() !== 0) {
     return (
       'Cutting a node off takes network namespaces: start the playground as root, ' +
@@ -79,7 +79,7 @@ export class IsolatedNetwork {
 
   /** Throws `E2D_NOT_AVAILABLE` if this machine cannot create such a network. */
   static async create(options: NetworkOptions): Promise<IsolatedNetwork> {
-    const obstacle = obstacleToCuts();
+    const obstacle = partitionBlocker();
     if (obstacle !== null) throw new E2dError(obstacle, { code: 'E2D_NOT_AVAILABLE' });
     const { size, folder, id = `e2d-${randomBytes(3).toString('hex')}` } = options;
     const network = new IsolatedNetwork(id);

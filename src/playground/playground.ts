@@ -3,14 +3,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Member } from '../../machines/facts.ts';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
-import { ClientDoor } from './client-door.ts';
+import { ClientProxy } from './client-door.ts';
 import type { FeedLine } from './feed.ts';
-import { KeptFolder } from './kept-folder.ts';
+import { KeptDirectory } from './kept-folder.ts';
 import { fromLog } from './log-news.ts';
 import { type Listeners, loopbackListeners } from './loopback.ts';
-import { IsolatedNetwork, obstacleToCuts } from './network.ts';
+import { IsolatedNetwork, partitionBlocker } from './network.ts';
 import { PlaygroundNode } from './playground-node.ts';
-import { newsBetween } from './report-news.ts';
+import { eventsBetween } from './report-news.ts';
 import { Sandbox } from './sandbox.ts';
 import { Writer } from './writer.ts';
 
@@ -41,13 +41,14 @@ const lookEveryMs = 300;
 const answerWithinMs = 1_000;
 
 interface Places {
-  readonly sandbox: Sandbox | KeptFolder;
+  readonly sandbox: Sandbox | KeptDirectory;
   readonly network: IsolatedNetwork | null;
   readonly listeners: readonly Listeners[];
-  readonly door: ClientDoor;
+  readonly door: ClientProxy;
 }
 
-const noCables = 'A cluster that is kept has no cables to cut: leave --keep out for that.';
+const keptClusterPartitionMessage =
+  'A cluster that is kept has no cables to cut: leave --keep out for that.';
 
 /** A real local cluster for fault injection. It cleans up everything except a kept directory. */
 export class Playground {
@@ -56,8 +57,8 @@ export class Playground {
   /** Why nodes cannot be partitioned, or null if they can. */
   readonly obstacle: string | null;
   readonly #options: PlaygroundOptions;
-  readonly #sandbox: Sandbox | KeptFolder;
-  readonly #door: ClientDoor;
+  readonly #sandbox: Sandbox | KeptDirectory;
+  readonly #door: ClientProxy;
   readonly #network: IsolatedNetwork | null;
   readonly #endpoints = createEndpointPool();
   readonly #reports = new Map<PlaygroundNode, StatusReport>();
@@ -70,7 +71,12 @@ export class Playground {
     this.#sandbox = sandbox;
     this.#network = network;
     this.#door = door;
-    this.obstacle = network !== null ? null : options.keep === null ? obstacleToCuts() : noCables;
+    this.obstacle =
+      network !== null
+        ? null
+        : options.keep === null
+          ? partitionBlocker()
+          : keptClusterPartitionMessage;
     for (const [index, one] of listeners.entries()) {
       this.nodes.push(this.#nodeAt(one, index, listeners));
     }
@@ -84,20 +90,20 @@ export class Playground {
   /** Creates the directories and, if possible, the isolated network. Then starts every e2d. */
   static async start(options: PlaygroundOptions): Promise<Playground> {
     const { size, keep } = options;
-    const sandbox = keep === null ? new Sandbox() : await KeptFolder.open(keep, size);
+    const sandbox = keep === null ? new Sandbox() : await KeptDirectory.open(keep, size);
     let network: IsolatedNetwork | null = null;
-    let door: ClientDoor | null = null;
+    let door: ClientProxy | null = null;
     try {
-      if (sandbox instanceof Sandbox && obstacleToCuts() === null) {
+      if (sandbox instanceof Sandbox && partitionBlocker() === null) {
         const { folder, networkId: id } = sandbox;
         network = await IsolatedNetwork.create({ size, folder, id });
       }
       const listeners =
-        sandbox instanceof KeptFolder
+        sandbox instanceof KeptDirectory
           ? sandbox.listeners
           : (network?.places.map(({ host }) => ({ host, ...portsInNamespace })) ??
             (await loopbackListeners(size)));
-      door = await ClientDoor.open(() => playground.#servingMember());
+      door = await ClientProxy.open(() => playground.#servingMember());
       const playground = new Playground(options, { sandbox, network, listeners, door });
       for (const node of playground.nodes) node.start();
       return playground;
@@ -229,7 +235,7 @@ export class Playground {
       if (signal.aborted) return;
       if (report === null) this.#reports.delete(node);
       else this.#reports.set(node, report);
-      for (const text of newsBetween(before, report)) this.tell(node.name, text);
+      for (const text of eventsBetween(before, report)) this.tell(node.name, text);
       await pause(lookEveryMs, null, { signal }).catch(() => undefined);
     }
   }

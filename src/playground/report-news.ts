@@ -1,7 +1,7 @@
 import type { MemberReport, StatusReport } from '../../machines/status-report.ts';
 
 /** Describes what changed between two reports, as text that follows the node's name. */
-export function newsBetween(before: StatusReport | null, after: StatusReport | null): string[] {
+export function eventsBetween(before: StatusReport | null, after: StatusReport | null): string[] {
   if (before === null || after === null) return [];
   return [
     ...quorumNews(before, after),

@@ -47,7 +47,7 @@ export async function recoverAndCheck(
 }
 
 /** Waits for a leader, and returns it and the other nodes. */
-export async function parted(playground: Playground): Promise<{
+export async function leaderAndFollowers(playground: Playground): Promise<{
   readonly leader: PlaygroundNode;
   readonly others: readonly PlaygroundNode[];
 }> {

@@ -1,7 +1,14 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Playground } from './playground.ts';
 import type { PlaygroundNode } from './playground-node.ts';
-import { expectSame, formCluster, ledBy, newLeader, parted, recoverAndCheck } from './scenes.ts';
+import {
+  expectSame,
+  formCluster,
+  leaderAndFollowers,
+  ledBy,
+  newLeader,
+  recoverAndCheck,
+} from './scenes.ts';
 import { type Step, type Story, StoryFailed } from './story.ts';
 
 /** How long the leader is partitioned. It is shorter than the nodes' health check timeout. */
@@ -12,7 +19,7 @@ const killLeader: Story = {
   summary: "The leader's machine loses power and comes back: another leads, and nothing is lost.",
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
-    const { leader, others } = await parted(playground);
+    const { leader, others } = await leaderAndFollowers(playground);
     await lead(playground, step, {
       does: `Kill e2d and etcd of the leader, ${leader.name}, with SIGKILL`,
       act: () => leader.powerOff(),
@@ -31,7 +38,7 @@ const lostDisk: Story = {
   summary: 'The leader loses its disk, identity and all: it takes the place of its dead member.',
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
-    const { leader, others } = await parted(playground);
+    const { leader, others } = await leaderAndFollowers(playground);
     await lead(playground, step, {
       does: `Take the power and the disk of the leader, ${leader.name}`,
       act: () => leader.loseDisk(),
@@ -59,7 +66,7 @@ const powerCycle: Story = {
       expects: 'silence: no node takes a write',
       act: async () => {
         await Promise.all(nodes.map((node) => node.powerOff()));
-        for (const node of nodes) await expectDeaf(playground, node);
+        for (const node of nodes) await expectNoWrites(playground, node);
       },
       found: () => 'no node takes a write',
     });
@@ -78,7 +85,7 @@ const pauseStory: Story = {
   summary: 'The leader freezes, as a virtual machine may, and goes on as if nothing had happened.',
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
-    const { leader, others } = await parted(playground);
+    const { leader, others } = await leaderAndFollowers(playground);
     await lead(playground, step, {
       does: `Pause e2d and etcd of the leader, ${leader.name}, with SIGSTOP`,
       act: async () => leader.pause(),
@@ -98,7 +105,7 @@ const partition: Story = {
   needsCuts: true,
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
-    const { leader, others } = await parted(playground);
+    const { leader, others } = await leaderAndFollowers(playground);
     await lead(playground, step, {
       does: `Pull the network cable of the leader, ${leader.name}`,
       act: async () => playground.cut(leader),
@@ -109,7 +116,7 @@ const partition: Story = {
       expects: 'that it takes no write, for it has no quorum',
       act: async () => {
         const untilMs = performance.now() + cutForMs;
-        while (performance.now() < untilMs) await expectDeaf(playground, leader);
+        while (performance.now() < untilMs) await expectNoWrites(playground, leader);
       },
       found: () => 'it takes no write',
     });
@@ -146,7 +153,7 @@ async function lead(
   });
 }
 
-async function expectDeaf(playground: Playground, node: PlaygroundNode): Promise<void> {
+async function expectNoWrites(playground: Playground, node: PlaygroundNode): Promise<void> {
   if (await playground.takesWrites(node)) throw new StoryFailed(`${node.name} took a write`);
   await pause(100, null, { signal: playground.signal });
 }

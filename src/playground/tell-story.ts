@@ -15,7 +15,7 @@ export interface TellOptions {
  * Runs a story on its own cluster, and prints each action, expectation, node decision and result.
  * Resolves to true if it ended as expected. Cleans up afterwards.
  */
-export async function tellStory(story: Story, options: TellOptions): Promise<boolean> {
+export async function runStory(story: Story, options: TellOptions): Promise<boolean> {
   const { print, signal, start } = options;
   const startedMs = performance.now();
   print(`Story ${story.name}: ${story.summary}`);

@@ -1,8 +1,8 @@
 import type { EtcdSettings } from '../../machines/cluster-orders.ts';
-import { inSeries } from '../../machines/in-series.ts';
+import { joinWithAnd } from '../../machines/in-series.ts';
 import { judgeData } from '../../machines/membership/judge-data.ts';
-import { hasDowngrade, minorOf, misfitOfMember } from '../../machines/versions/fit.ts';
-import { type VersionWay, wayBetween } from '../../machines/versions/way.ts';
+import { hasDowngrade, minorOf, versionConflictOfMember } from '../../machines/versions/fit.ts';
+import { type VersionPath, versionPathBetween } from '../../machines/versions/way.ts';
 import { readCache } from '../etcd/binaries/cache.ts';
 import {
   compareVersions,
@@ -15,7 +15,7 @@ import { releasedVersions } from '../etcd/binaries/releases.ts';
 import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { faultOf } from '../etcd/client/etcd-fault.ts';
-import { lookAtCluster } from '../etcd/membership/hand-over.ts';
+import { probeCluster } from '../etcd/membership/hand-over.ts';
 import { compareMembers } from '../member/compare-members.ts';
 import { askForDowngrade } from './downgrade.ts';
 import { versionRefused } from './version-refused.ts';
@@ -32,7 +32,7 @@ export interface VersionPlan {
 }
 
 /** Two versions between which etcd has no upgrade or downgrade path, and why. */
-export interface NoWay extends Pick<VersionPlan, 'from' | 'to'> {
+export interface NoVersionPath extends Pick<VersionPlan, 'from' | 'to'> {
   /** A sentence without its final period. */
   readonly why: string;
 }
@@ -49,9 +49,12 @@ interface Asked {
  * Plans the path to a version such as `3.6.14`, or `3.6` for its newest patch release. Throws
  * `E2D_UPGRADE_REFUSED` if the change is refused.
  */
-export async function planVersion(asked: string, parts: Asked): Promise<VersionPlan | NoWay> {
+export async function planVersion(
+  asked: string,
+  parts: Asked,
+): Promise<VersionPlan | NoVersionPath> {
   const { etcd, endpoints, cacheDir, bounds } = parts;
-  const { statuses } = await lookAtCluster({ own: etcd, endpoints }, bounds.signal);
+  const { statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
   const running = Object.values(statuses).flatMap(({ version }) => parseEtcdVersion(version) ?? []);
   const [from] = running.toSorted(compareVersions);
   const here = (await readCache(cacheDir)).map(({ version }) => version);
@@ -61,11 +64,11 @@ export async function planVersion(asked: string, parts: Asked): Promise<VersionP
       from === undefined ? 'no member tells its version' : `no etcd ${asked} is known`,
     );
   }
-  const way = versionsOnTheWay({ from, to, running, here });
+  const way = versionPathOf({ from, to, running, here });
   await refuseDifferingData(parts);
   if ('refusal' in way) return { from, to, why: way.refusal.sentence };
   const { versions } = way;
-  await askForWayDown(from, versions[0] ?? to, parts);
+  await validateDowngrade(from, versions[0] ?? to, parts);
   const isKnown = [...releasedVersions(), ...here].some((one) => one === to);
   return { from, to, via: versions.slice(0, -1), isKnown };
 }
@@ -89,14 +92,14 @@ async function refuseDifferingData({ etcd, endpoints }: Asked): Promise<void> {
   const verdict = judgeData((await compareMembers(endpoints, [etcd.url])).members);
   if (verdict.kind === 'differing') {
     throw versionRefused(
-      `the data of ${inSeries(verdict.names)} differs from that of most members: first "e2d node replace ${verdict.names[0]}"`,
+      `the data of ${joinWithAnd(verdict.names)} differs from that of most members: first "e2d node replace ${verdict.names[0]}"`,
     );
   }
   if (verdict.kind === 'disputed') throw versionRefused('the members have different data');
 }
 
 /** Asks etcd whether its storage can be downgraded by one minor version. */
-async function askForWayDown(from: string, to: string, { etcd, bounds }: Asked): Promise<void> {
+async function validateDowngrade(from: string, to: string, { etcd, bounds }: Asked): Promise<void> {
   if (!hasDowngrade(from, to)) return;
   await askForDowngrade('Validate', etcd, minorOf(to), bounds).catch((problem) => {
     throw versionRefused(faultOf(problem).message.replace(/\.$/, ''));
@@ -111,13 +114,16 @@ interface Steps {
 }
 
 /** Returns the versions to step through, ending with the target, or why there is no such path. */
-function versionsOnTheWay({ from, to, running, here }: Steps): VersionWay {
-  const [near, far] = [wayBetween(from, to, newestAmong(here)), wayBetween(from, to, newestOf)];
+function versionPathOf({ from, to, running, here }: Steps): VersionPath {
+  const [near, far] = [
+    versionPathBetween(from, to, newestAmong(here)),
+    versionPathBetween(from, to, newestOf),
+  ];
   const way = 'refusal' in near ? far : near;
   if ('refusal' in way) return way;
   const [first = to] = way.versions;
   for (const version of running.filter((one) => !hasDowngrade(one, first))) {
-    const misfit = misfitOfMember(first, version, running);
+    const misfit = versionConflictOfMember(first, version, running);
     if (misfit !== null)
       throw versionRefused(`a member runs ${version}, and ${misfit.sentence} (S23)`);
   }

@@ -12,13 +12,13 @@ import { type MembershipLock, releaseLock } from '../etcd/membership/membership-
  * The lifetime of the restart lock: enough for etcd to stop and serve again. A slower node loses
  * the lock, which is harmless, because no other node may restart while its etcd is down.
  */
-export const turnTtlSeconds = 45;
+export const restartLockTtlSeconds = 45;
 /**
  * A restart must begin within this time, so that etcd has stopped long before the lock can expire.
  */
 const beginWithinMs = 15_000;
 
-export const noTurns: Refusal = {
+export const restartLockUnavailable: Refusal = {
   rule: 'S14',
   sentence: 'the database is full, so that nobody can have the only turn to restart',
 };
@@ -38,11 +38,11 @@ export async function takeTurn(deps: TurnDeps): Promise<TurnOutcome> {
   const signal = deps.signal ?? new AbortController().signal;
   const bounds = { signal, timeoutMs: stepTimeoutMs };
   try {
-    const lasting = { ...bounds, ttlSeconds: turnTtlSeconds };
+    const lasting = { ...bounds, ttlSeconds: restartLockTtlSeconds };
     const attempt = await attemptLock('restart', deps, lasting);
     if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
     const { leaseId } = attempt.lock;
-    if (leaseId === null) return { kind: 'refused', refusal: noTurns };
+    if (leaseId === null) return { kind: 'refused', refusal: restartLockUnavailable };
     const refused = await whyNot(attempt.lock, { deps, bounds });
     if (refused === null) return { kind: 'granted', leaseId, untilMs };
     await releaseLock(deps.endpoint, attempt.lock).catch(() => undefined);

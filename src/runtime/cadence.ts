@@ -4,7 +4,7 @@ import { runsWithQuorum } from '../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 
-const attentiveMs = 200;
+const fastProbeMs = 200;
 const learnerMs = 100;
 const quietOwnMs = 2_000;
 /** A single-node cluster has no peers that could tell it about a request to grow. */
@@ -14,7 +14,10 @@ const suspectMs = 1_000;
 const observerMs = 1_000;
 
 /** Returns this node's probe interval, given the interval `everyMs` of an active node. */
-export function pauseOf({ observes }: Pick<NodeConfig, 'observes'>, everyMs: number): number {
+export function probeIntervalFor(
+  { observes }: Pick<NodeConfig, 'observes'>,
+  everyMs: number,
+): number {
   return observes ? Math.max(everyMs, observerMs) : everyMs;
 }
 
@@ -29,7 +32,7 @@ export function ownProbeEveryMs({ context }: NodeSnapshot): number {
     ({ lineage, settingsMark }) => lineage === identity.lineage && settingsMark !== undefined,
   );
   const isBehind = isOrdered && identity.wantedSettings === undefined;
-  if (!quorumIsHeld(context) || isBehind) return attentiveMs;
+  if (!quorumIsHeld(context) || isBehind) return fastProbeMs;
   return seatsOf(identity) === 1 ? aloneMs : quietOwnMs;
 }
 

@@ -1,9 +1,9 @@
 import type { Observable } from 'rxjs';
 import type {
   FollowedChanges,
-  ProofStatus,
   PruneResult,
-  SnapshotProof,
+  RestoreTestStatus,
+  SnapshotRestoreTest,
   StoredChanges,
   StoreReading,
   TakenSnapshot,
@@ -27,7 +27,7 @@ import type { Finding } from '../../machines/preflight/finding.ts';
 import type { LaunchStep } from '../../machines/preflight/versions.ts';
 import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
-import type { ClusterVersions, Misfit } from '../../machines/versions/fit.ts';
+import type { ClusterVersions, VersionConflict } from '../../machines/versions/fit.ts';
 import type { LogOwner } from '../backup/change-log/change-keeper.ts';
 import type { ObjectStore } from '../backup/store/object-store.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
@@ -102,8 +102,8 @@ export interface SnapshotManager {
     which: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null>;
   prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
-  proofs(lineage: string, signal: AbortSignal): Promise<ProofStatus>;
-  prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotProof>;
+  proofs(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus>;
+  prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest>;
   /**
    * Opens the backup store for its control files, after verifying that it is the right one (S1).
    */
@@ -166,7 +166,7 @@ export type ChoiceRequest = Pick<
 >;
 
 /** The read-only part of a host. It is all that an observing e2d has. */
-export interface HostSight
+export interface ReadOnlyHost
   extends Pick<
     Host,
     'surveyData' | 'checkData' | 'readOwner' | 'unheard' | 'dispute' | 'shutdown' | 'disk'
@@ -244,7 +244,7 @@ export interface Host {
    * Returns why this host's etcd cannot join such a cluster, or null. Unless the operator chose an
    * etcd, it first switches to one with the cluster's minor version.
    */
-  fitEtcd(cluster: ClusterVersions, signal: AbortSignal): Promise<Misfit | null>;
+  fitEtcd(cluster: ClusterVersions, signal: AbortSignal): Promise<VersionConflict | null>;
   /**
    * Adopts the etcd of this node that still runs on the data dir; null when there is none (S16).
    */

@@ -1,8 +1,8 @@
-import type { NodeSight } from './resources.ts';
+import type { ReadOnlyNodeResources } from './resources.ts';
 
 export const probeTimeoutMs = 1_000;
 
 /** The timeout and the time source that all probes of etcd share. */
-export function probeTiming({ clock, scheduler }: NodeSight) {
+export function probeTiming({ clock, scheduler }: ReadOnlyNodeResources) {
   return { timeoutMs: probeTimeoutMs, scheduler, now: () => clock.nowMs() };
 }

@@ -9,10 +9,10 @@ import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { GossipKeys } from '../peers/gossip-keys.ts';
 import type { PeerGossip } from '../peers/peer-gossip.ts';
-import type { EtcdProcess, Host, HostSight, UnheardEtcd } from './host.ts';
+import type { EtcdProcess, Host, ReadOnlyHost, UnheardEtcd } from './host.ts';
 
 /** The resources that a node holds while it runs, and must release when it ends. */
-export interface NodeResources<Reached extends HostSight = Host> {
+export interface NodeResources<Reached extends ReadOnlyHost = Host> {
   readonly config: NodeConfig;
   readonly clock: Clock;
   /** The same clock, for streams. */
@@ -73,21 +73,24 @@ export interface NodeResources<Reached extends HostSight = Host> {
 }
 
 /** The same resources with a read-only host. */
-export type NodeSight = NodeResources<HostSight>;
+export type ReadOnlyNodeResources = NodeResources<ReadOnlyHost>;
 
 /** Returns the current peers from gossip, except nodes of unrelated clusters (S22). */
-export function peersOf({ gossip, belonging }: NodeSight): readonly Peer[] {
+export function peersOf({ gossip, belonging }: ReadOnlyNodeResources): readonly Peer[] {
   return (gossip?.peers() ?? []).filter((peer) => !isStranger(peer, belonging));
 }
 
 /** Adds work that a stop must wait for. It can outlast the state of the chart that started it. */
-export function trackUnderWay<T>(resources: NodeSight, work: Promise<T>): Promise<T> {
+export function trackPendingWork<T>(
+  resources: ReadOnlyNodeResources,
+  work: Promise<T>,
+): Promise<T> {
   resources.underWay = Promise.allSettled([resources.underWay, work]).then(() => undefined);
   return work;
 }
 
 /** The location of this machine, as a field to spread. Empty until the cloud has identified it. */
-export function knownPlace({ ownPlace }: NodeSight): { readonly place?: CloudPlace } {
+export function knownPlace({ ownPlace }: ReadOnlyNodeResources): { readonly place?: CloudPlace } {
   const place = ownPlace?.();
   return place?.machine === undefined ? {} : { place };
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../clock/clock.ts';
 const tellAgainAfterMs = 3_600_000;
 
 /** Returns a function that logs a message immediately, and then at most once an hour. */
-export function tellOnce(
+export function throttledLogger(
   tell: (sentence: string) => void,
   clock: Pick<Clock, 'nowMs'>,
 ): (sentence: string) => void {

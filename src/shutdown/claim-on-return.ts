@@ -4,7 +4,7 @@ import type { NodeObservers } from '../../machines/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { ShutdownCheck } from '../../machines/shutdown/facts.ts';
 import { pause } from '../clock/pause.ts';
-import type { NodeSight } from '../runtime/resources.ts';
+import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 import type { ShutdownHost } from './shutdown-host.ts';
 import { ShutdownLog } from './shutdown-log.ts';
 
@@ -19,7 +19,10 @@ const retryMs = 5_000;
  * S29: claims the shutdown record for a returning member. It keeps trying while the backup store is
  * unreachable, and keeps checking while new machines hold the claim, which an operator may delete.
  */
-export function claimOnReturn(resources: NodeSight, member: Member): Observable<NodeEvent> {
+export function claimOnReturn(
+  resources: ReadOnlyNodeResources,
+  member: Member,
+): Observable<NodeEvent> {
   const { clock, host } = resources;
   const { shutdown } = host;
   if (shutdown === undefined) return NEVER;

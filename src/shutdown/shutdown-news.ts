@@ -9,7 +9,7 @@ const consequence =
   'Unless another member writes one, new machines will not restore this cluster automatically';
 
 /** Logs whether a stop left a shutdown record, and a start that could not claim it (S29). */
-export function shutdownNews(step: Step): readonly News[] {
+export function shutdownLogEvents(step: Step): readonly News[] {
   const { event } = step;
   const news = { news: 'cluster.shutdown', rule: 'S29' } as const;
   if (event.type === 'shutdown.checked' && event['check'].kind === 'unreachable') {

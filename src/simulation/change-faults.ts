@@ -27,15 +27,15 @@ const latestFew = 4;
 
 export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
   /** The e2d that writes the change log, or its whole machine, dies in the middle of a segment. */
-  'keeper-killed': onKeeper((machine, { strength }) => {
+  'keeper-killed': onChangeLogWriter((machine, { strength }) => {
     if (strength >= 0.5) return machine.powerOff();
     machine.killE2d();
     return nothing;
   }),
   /** The writer is paused while another takes over, and then resumes without knowing that. */
-  'keeper-doubled': onKeeper((machine) => machine.pauseE2d()),
+  'keeper-doubled': onChangeLogWriter((machine) => machine.pauseE2d()),
   /** The writer is paused, and etcd compacts changes that it has not read yet. */
-  'watch-overtaken': onKeeper((machine) => {
+  'watch-overtaken': onChangeLogWriter((machine) => {
     const resume = machine.pauseE2d();
     return () => {
       const endpoint = machine.world.etcd.endpoint(operator, machine.config.urls.clientAdvertise);
@@ -90,14 +90,14 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
 };
 
 /** Returns the machines whose e2d currently writes the change log. */
-export function keepersIn({ machines }: World): readonly SimulatedMachine[] {
+export function changeLogWritersIn({ machines }: World): readonly SimulatedMachine[] {
   const following = { active: { running: { changes: 'following' } } } as const;
   return machines.filter(({ life }) => life?.node.driver.snapshot.matches(following));
 }
 
-function onKeeper(act: (machine: SimulatedMachine, fault: DrawnFault) => End): Inject {
+function onChangeLogWriter(act: (machine: SimulatedMachine, fault: DrawnFault) => End): Inject {
   return (world, fault) => {
-    const [keeper] = keepersIn(world);
+    const [keeper] = changeLogWritersIn(world);
     return keeper === undefined ? null : act(keeper, fault);
   };
 }

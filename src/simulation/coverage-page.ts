@@ -1,7 +1,7 @@
 import { type RuleId, rules } from '../../machines/rules.ts';
 import { type CoverageData, guardNames, stateNames, transitionNames } from './coverage.ts';
 import { type FaultKind, faultKinds } from './faults.ts';
-import { reachByHand } from './reach-by-hand.ts';
+import { coverByInjectedEvents } from './reach-by-hand.ts';
 
 /** The totals of a campaign. */
 export interface CampaignFigures {
@@ -16,7 +16,7 @@ export function renderCoveragePage(figures: CampaignFigures, command: string): s
   const { seeds, virtualMs, faults, coverage } = figures;
   const hours = Math.round(virtualMs / 3_600_000);
   const missed = transitionNames().filter((name) => !(name in coverage.transitions));
-  const byHand = reachByHand(coverage.samples, missed);
+  const byHand = coverByInjectedEvents(coverage.samples, missed);
   const sections = [
     table(
       'Faults',

@@ -18,7 +18,7 @@ export type DiskKind = (typeof diskKinds)[number];
 
 const troubles: readonly DiskTrouble[] = ['EACCES', 'EROFS', 'EIO'];
 /** From this strength on, a fault affects all machines instead of only the drawn ones. */
-const shareOfAll = 0.5;
+const allMachinesStrength = 0.5;
 
 export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
   /** After a power cut, the machines start before their disks are mounted. */
@@ -42,7 +42,7 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
     ),
   /** The data of one node, or of all nodes, is deleted while e2d runs. */
   'data-removed': (world, fault) => {
-    const isOfAll = fault.strength >= shareOfAll;
+    const isOfAll = fault.strength >= allMachinesStrength;
     const machines = isOfAll ? world.machines : [machineOf(world, fault)];
     if (!isOfAll && !machines.every((machine) => world.maySpareDiskOf(machine))) return null;
     for (const machine of machines) {
@@ -118,6 +118,6 @@ function takeAway(machine: SimulatedMachine, { strength }: DrawnFault): () => vo
 }
 
 function struck(world: World, { machines, strength }: DrawnFault): readonly SimulatedMachine[] {
-  if (strength >= shareOfAll) return world.machines;
+  if (strength >= allMachinesStrength) return world.machines;
   return world.machines.filter((_, index) => machines.includes(index));
 }

@@ -65,7 +65,9 @@ function drawChanges(
     drawFault(random, { kind: random.pick(kinds), size, fromMs: 20_000 }),
   );
   // Damage to the change log only shows in a restore.
-  const lost = own.slice(0, 1).flatMap((fault) => drawSequel(random, fault, { size, drawn }));
+  const lost = own
+    .slice(0, 1)
+    .flatMap((fault) => drawFollowUpFault(random, fault, { size, drawn }));
   const faults = [...scenario.faults, ...own, ...lost].sort((a, b) => a.atMs - b.atMs);
   return { seed, draft: { ...draft, snapshots: { ...snapshots, changes } }, faults };
 }
@@ -108,7 +110,7 @@ const ofStore: readonly FaultKind[] = [
 ];
 
 /** Operator requests. They are drawn separately, so that most clusters get none. */
-const ofOperators: readonly FaultKind[] = orderKinds;
+const operatorRequestKinds: readonly FaultKind[] = orderKinds;
 
 const ofChanges: readonly FaultKind[] = changeKinds;
 
@@ -118,7 +120,7 @@ const ofTls: readonly FaultKind[] = ['authority-change', 'tls-migration'];
 const drawnLast: readonly FaultKind[] = ['database-damaged', 'members-adopted'];
 
 /** Faults that only apply before a cluster has formed. */
-const ofNewMachines: readonly FaultKind[] = ['machines-cloned'];
+const newMachineFaultKinds: readonly FaultKind[] = ['machines-cloned'];
 
 /** Faults that lose the whole cluster, so that a restore must follow. */
 const losses = ['total-loss', 'total-loss', 'operator-restore', 'operator-rebuild'] as const;
@@ -132,7 +134,12 @@ const sequels: Readonly<Partial<Record<FaultKind, readonly FaultKind[]>>> = {
 };
 
 /** Faults for the last machine of a wave, while it is the only one running. */
-const endsOfWaves: readonly FaultKind[] = ['data-removed', 'disk-away', 'disk-late', 'crash-etcd'];
+const waveEndFaultKinds: readonly FaultKind[] = [
+  'data-removed',
+  'disk-away',
+  'disk-late',
+  'crash-etcd',
+];
 
 /** Draws the faults of a seed. Each seed omits some kinds and draws the others more often. */
 function drawFaults(
@@ -144,7 +151,7 @@ function drawFaults(
     (kind) =>
       !drawnLast.includes(kind) &&
       !ofTls.includes(kind) &&
-      !ofOperators.includes(kind) &&
+      !operatorRequestKinds.includes(kind) &&
       !ofChanges.includes(kind) &&
       (snapshots !== null || !ofStore.includes(kind)),
   );
@@ -161,10 +168,10 @@ function drawFaults(
     return drawFault(random, { kind, size, fromMs });
   });
   const others = [
-    ...faults.flatMap((fault) => drawSequel(random, fault, { size, drawn: sensible })),
+    ...faults.flatMap((fault) => drawFollowUpFault(random, fault, { size, drawn: sensible })),
     ...drawWave(random, { size, drawn: sensible }),
-    ...drawChangeOfTls(random, { size, drawn }),
-    ...drawOrders(random, { size, drawn }),
+    ...drawTlsChange(random, { size, drawn }),
+    ...drawOperatorRequests(random, { size, drawn }),
   ];
   return [...faults, ...others].sort((a, b) => a.atMs - b.atMs);
 }
@@ -177,7 +184,7 @@ interface Wanted {
 
 function drawFault(random: SeededRandom, { kind, size, fromMs }: Wanted): Fault {
   const drawnMs = random.integer(fromMs, healAtMs - 10_000);
-  const atMs = ofNewMachines.includes(kind) ? 0 : drawnMs;
+  const atMs = newMachineFaultKinds.includes(kind) ? 0 : drawnMs;
   const longest = Math.min(random.pick([3_000, 15_000, 60_000]), healAtMs - atMs);
   const order = shuffled(random, size);
   const involved = random.integer(1, Math.max(1, size - 1));
@@ -202,7 +209,11 @@ interface Choice {
   readonly drawn: readonly FaultKind[];
 }
 
-function drawSequel(random: SeededRandom, first: Fault, { size, drawn }: Choice): readonly Fault[] {
+function drawFollowUpFault(
+  random: SeededRandom,
+  first: Fault,
+  { size, drawn }: Choice,
+): readonly Fault[] {
   const kinds = (sequels[first.kind] ?? []).filter((kind) => drawn.includes(kind));
   const atMs = first.atMs + first.forMs + random.integer(2_000, 20_000);
   if (kinds.length === 0 || atMs > healAtMs - 10_000 || random.chance(0.25)) return [];
@@ -214,15 +225,15 @@ function drawSequel(random: SeededRandom, first: Fault, { size, drawn }: Choice)
  * Draws a CA rotation or a TLS migration. These are drawn separately, because they take a minute
  * and most clusters should have neither.
  */
-function drawChangeOfTls(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
+function drawTlsChange(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
   const kinds = ofTls.filter((kind) => drawn.includes(kind));
   if (kinds.length === 0 || random.chance(0.7)) return [];
   const fault = drawFault(random, { kind: random.pick(kinds), size, fromMs: 0 });
   return [{ ...fault, atMs: random.integer(20_000, 90_000) }];
 }
 
-function drawOrders(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
-  const kinds = ofOperators.filter((kind) => drawn.includes(kind));
+function drawOperatorRequests(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
+  const kinds = operatorRequestKinds.filter((kind) => drawn.includes(kind));
   if (kinds.length === 0 || random.chance(0.7)) return [];
   const fault = drawFault(random, { kind: random.pick(kinds), size, fromMs: 20_000 });
   return [{ ...fault, forMs: Math.min(healAtMs - fault.atMs, random.integer(5_000, 90_000)) }];
@@ -233,7 +244,7 @@ function drawOrders(random: SeededRandom, { size, drawn }: Choice): readonly Fau
  * lacks what the others wrote without it, and finds only the last one running.
  */
 function drawWave(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
-  const ends = endsOfWaves.filter((kind) => drawn.includes(kind));
+  const ends = waveEndFaultKinds.filter((kind) => drawn.includes(kind));
   if (size === 1 || !drawn.includes('machine-away') || random.chance(0.7)) return [];
   const startMs = random.integer(20_000, 60_000);
   const stepMs = random.integer(2_000, 8_000);

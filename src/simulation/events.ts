@@ -1,4 +1,4 @@
-import type { BootstrapPlan, RestoreOrder } from '../../machines/facts.ts';
+import type { BootstrapPlan, OperatorRestoreRequest } from '../../machines/facts.ts';
 import type { ClientEndpoint } from '../../machines/k8s-endpoints/facts.ts';
 import type { RevisionRange } from '../../machines/recovery/rank-sources.ts';
 import type { Keyspace } from './etcd/keyspace.ts';
@@ -17,7 +17,7 @@ export type WorldEvent =
       readonly machine: string;
       readonly snapshotId: string;
       readonly keyspace: Keyspace;
-      readonly order: RestoreOrder | null;
+      readonly order: OperatorRestoreRequest | null;
       /** The segment keys that the backup store listed when the choice started. */
       readonly shown?: readonly string[];
     }
@@ -44,4 +44,4 @@ export type WorldEvent =
   | { readonly kind: 'operatorArrived' }
   /** The operator accepted the loss that a command announced. */
   | { readonly kind: 'confirmed'; readonly loss: StatedLoss }
-  | { readonly kind: 'ordered'; readonly machine: string; readonly order: RestoreOrder };
+  | { readonly kind: 'ordered'; readonly machine: string; readonly order: OperatorRestoreRequest };

@@ -1,5 +1,5 @@
 import { adoptMembers } from './adoption.ts';
-import { authorityChange } from './certificates/authority-change.ts';
+import { caRotationFault } from './certificates/authority-change.ts';
 import { tlsMigration } from './certificates/tls-migration.ts';
 import { changeFaults, changeKinds } from './change-faults.ts';
 import { diskFaults, diskKinds } from './disk-faults.ts';
@@ -224,7 +224,7 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   ...diskFaults,
   ...neighbourFaults,
   ...lastingFaults,
-  'authority-change': authorityChange,
+  'authority-change': caRotationFault,
   'tls-migration': tlsMigration,
   ...orderFaults,
   ...changeFaults,

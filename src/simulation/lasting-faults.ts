@@ -1,6 +1,6 @@
 import { quotaBytes } from './etcd/database-size.ts';
 import { both, type Inject, machineOf, nothing } from './injection.ts';
-import { orderToGoBack } from './recovery-faults.ts';
+import { requestRollbackRestore } from './recovery-faults.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
 
@@ -17,9 +17,9 @@ export type LastingKind = (typeof lastingKinds)[number];
 
 const operator = '10.0.9.2';
 /** How often `order-abandoned` checks whether it is time to remove the coordinator. */
-const glanceMs = 5;
+const abandonPollMs = 5;
 /** The shorter interval once a plan is proposed, because it is committed within milliseconds. */
-const closeGlanceMs = 0.5;
+const abandonFastPollMs = 0.5;
 
 export const lastingFaults: Readonly<Record<LastingKind, Inject>> = {
   /** The etcd process hangs forever. Only a restart helps. */
@@ -41,7 +41,7 @@ export const lastingFaults: Readonly<Record<LastingKind, Inject>> = {
   'order-abandoned': (world, fault) => {
     const coordinator = machineOf(world, fault);
     if (world.machines.some(({ isGone }) => isGone) || world.machines.length === 1) return null;
-    const giveUp = orderToGoBack(world, fault);
+    const giveUp = requestRollbackRestore(world, fault);
     if (giveUp === null) return null;
     let isOver = false;
     const glance = () => {
@@ -50,7 +50,11 @@ export const lastingFaults: Readonly<Record<LastingKind, Inject>> = {
         isOver = true;
         coordinator.isGone = true;
         coordinator.powerOff();
-      } else world.time.setTimeout(glance, proposesReturn(coordinator) ? closeGlanceMs : glanceMs);
+      } else
+        world.time.setTimeout(
+          glance,
+          proposesRollback(coordinator) ? abandonFastPollMs : abandonPollMs,
+        );
     };
     glance();
     return both(giveUp, () => {
@@ -88,7 +92,7 @@ export const lastingFaults: Readonly<Record<LastingKind, Inject>> = {
   },
 };
 
-function proposesReturn({ identity }: SimulatedMachine): boolean {
+function proposesRollback({ identity }: SimulatedMachine): boolean {
   const plan = identity?.plan;
   return plan?.stage === 'acknowledged' && plan.plan.snapshot?.replaces !== undefined;
 }
@@ -98,7 +102,7 @@ function proposesReturn({ identity }: SimulatedMachine): boolean {
  * yet.
  */
 function isFollowed({ machines }: World, coordinator: SimulatedMachine): boolean {
-  if (!proposesReturn(coordinator)) return false;
+  if (!proposesRollback(coordinator)) return false;
   const planId = coordinator.identity?.plan?.plan.id;
   return machines.some(
     (machine) => machine !== coordinator && machine.identity?.plan?.plan.id === planId,

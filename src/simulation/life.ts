@@ -2,7 +2,7 @@ import type { NodeEffects } from '../../machines/effects.ts';
 import type { Identity } from '../../machines/facts.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
-import { keepLooking } from '../clock/keep-looking.ts';
+import { pollUntilAborted } from '../clock/keep-looking.ts';
 import type { EtcdEndpoint, WatchOptions } from '../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { EtcdFault } from '../etcd/client/etcd-fault.ts';
@@ -195,7 +195,7 @@ export class Life implements E2dProcess {
       await this.reach(async () => world.happened(told), true);
       return publishEveryMs;
     };
-    return keepLooking(look, this.time, signal);
+    return pollUntilAborted(look, this.time, signal);
   }
 
   #vanish(): void {

@@ -1,6 +1,6 @@
 import { nameOfUnnamed } from '../../machines/lifecycle/admission.ts';
 import { type Inject, machineOf, nothing } from './injection.ts';
-import { meetNeighbour, occupyPort } from './neighbour.ts';
+import { occupyPort, startNeighbourNode } from './neighbour.ts';
 
 /** Faults with unrelated clusters nearby, or with cloned or mismatched machines. */
 export const neighbourKinds = [
@@ -24,7 +24,7 @@ export const neighbourFaults: Readonly<Record<NeighbourKind, Inject>> = {
   'other-cluster': (world, { strength }) => {
     const sizes = [1, 3, 5].filter((size) => size !== world.machines.length);
     const requiredSize = sizes[Math.floor(strength * 10 * sizes.length) % sizes.length] ?? 5;
-    return meetNeighbour(world, { requiredSize, stays: strength < 0.5 });
+    return startNeighbourNode(world, { requiredSize, stays: strength < 0.5 });
   },
   /** All machines are clones of one on which e2d had already run, including its state directory. */
   'machines-cloned': (world, fault) => {

@@ -17,7 +17,7 @@ interface StrangerOptions {
 }
 
 /** Starts an unrelated single-member etcd cluster. */
-export function startStranger(
+export function startUnrelatedEtcd(
   world: World,
   { host, clientUrl, token }: StrangerOptions,
 ): { readonly etcd: EtcdProcess; readonly clusterId: string } {
@@ -38,7 +38,11 @@ export function startStranger(
 export function occupyPort(world: World, machine: SimulatedMachine): () => void {
   const { address: host, config } = machine;
   const token = `stranger-${world.strangers.size}`;
-  const { etcd } = startStranger(world, { host, clientUrl: config.urls.clientAdvertise, token });
+  const { etcd } = startUnrelatedEtcd(world, {
+    host,
+    clientUrl: config.urls.clientAdvertise,
+    token,
+  });
   return () => etcd.kill();
 }
 
@@ -46,14 +50,18 @@ export function occupyPort(world: World, machine: SimulatedMachine): () => void 
  * Starts a node of another cluster that has the same gossip addresses. Returns a function that
  * stops it, unless `stays` is set.
  */
-export function meetNeighbour(
+export function startNeighbourNode(
   world: World,
   { requiredSize, stays }: { readonly requiredSize: number; readonly stays: boolean },
 ): () => void {
   const number = world.strangers.size;
   const host = `10.0.8.${number + 1}`;
   const clientUrl = `http://${host}:2379`;
-  const { etcd, clusterId } = startStranger(world, { host, clientUrl, token: `other-${number}` });
+  const { etcd, clusterId } = startUnrelatedEtcd(world, {
+    host,
+    clientUrl,
+    token: `other-${number}`,
+  });
   const lineage = `other-${number}`;
   const endpoint = world.etcd.endpoint(host, clientUrl);
   const record = JSON.stringify({ lineage, requiredSize });

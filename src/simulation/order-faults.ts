@@ -35,7 +35,7 @@ export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
     let wanted = all === 3 || strength < 0.5 ? 1 : 3;
     world.requestedSizes.add(wanted).add(all);
     const insist = () => {
-      void throughAny(world, (etcd) => want(etcd, wanted, world)).then(() => {
+      void tryOnAnyMember(world, (etcd) => want(etcd, wanted, world)).then(() => {
         // Repeat the request, because a restore may bring back the previous size.
         world.time.setTimeout(insist, againMs);
       });
@@ -51,7 +51,7 @@ export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
     const order = (settings: EtcdSettings) => {
       const changed = () => settings;
       const what = 'other settings';
-      void throughAny(world, (etcd) =>
+      void tryOnAnyMember(world, (etcd) =>
         orderSettings(etcd, { by: 'ann@db1', what, changed, at: at() }, bounds),
       ).then((isDone) => isDone || world.time.setTimeout(() => order(settings), againMs));
     };
@@ -72,7 +72,7 @@ export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
     void beginPause(etcd, order, bounds)
       .catch(() => undefined)
       .then(() => etcd.close());
-    return () => void throughAny(world, (one) => endPause(one, bounds));
+    return () => void tryOnAnyMember(world, (one) => endPause(one, bounds));
   },
   /** A member is asked to leave. Its node may rejoin later. */
   'member-leaves': (world, fault) => {
@@ -82,9 +82,9 @@ export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
     const at = new Date(world.time.nowMs());
     world.askedToLeave.add(id);
     const order = { by: 'ann@db1', member: { id, name }, at };
-    void throughAny(world, (etcd) => orderDeparture(etcd, order, bounds));
+    void tryOnAnyMember(world, (etcd) => orderDeparture(etcd, order, bounds));
     const takeBack = () => {
-      void throughAny(world, (etcd) =>
+      void tryOnAnyMember(world, (etcd) =>
         orderDeparture(etcd, { ...order, isOff: true }, bounds),
       ).then((isDone) => isDone || world.time.setTimeout(takeBack, againMs));
     };
@@ -99,7 +99,7 @@ async function want(etcd: EtcdEndpoint, size: number, { time }: World): Promise<
 }
 
 /** Tries each machine's etcd in turn until one succeeds. */
-async function throughAny(
+async function tryOnAnyMember(
   world: World,
   work: (etcd: EtcdEndpoint) => Promise<unknown>,
 ): Promise<boolean> {

@@ -27,7 +27,7 @@ const output = {
  * events are results and deadlines of effects that only a bug could make fail or hang, so they
  * never occur in a simulated world.
  */
-export function reachByHand(
+export function coverByInjectedEvents(
   samples: Readonly<Record<string, Checkpoint>>,
   names: readonly string[],
 ): Coverage {

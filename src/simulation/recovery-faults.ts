@@ -1,7 +1,7 @@
 import { byHistory, isE2dEntry } from '../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
-import type { RestoreOrder } from '../../machines/facts.ts';
-import { refuseOrder } from '../../machines/restore-requests/refuse-request.ts';
+import type { OperatorRestoreRequest } from '../../machines/facts.ts';
+import { refuseRestoreRequest } from '../../machines/restore-requests/refuse-request.ts';
 import { dataKey, recordKey } from '../backup/catalogue/layout.ts';
 import type { DrawnFault } from './drawn-fault.ts';
 import { sealed, sizeOf } from './etcd/keyspace.ts';
@@ -88,7 +88,7 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
       for (const machine of struck) machine.crashPoint = null;
     };
   },
-  'operator-restore': orderToGoBack,
+  'operator-restore': requestRollbackRestore,
   'operator-rebuild': (world, fault) => loseMajority(world, fault),
   'operator-approve': (world, fault) => {
     const machine = machineOf(world, fault);
@@ -101,7 +101,7 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
 };
 
 /** Makes an operator request a restore of the running cluster to one of its snapshots. */
-export function orderToGoBack(world: World, fault: DrawnFault): (() => void) | null {
+export function requestRollbackRestore(world: World, fault: DrawnFault): (() => void) | null {
   const machine = machineOf(world, fault);
   const lineage = machine.identity?.lineage ?? null;
   if (world.store === null || lineage === null) return null;
@@ -125,16 +125,20 @@ function spoil(store: SimulatedStore, { strength }: DrawnFault): (() => void) | 
     const data = store.objects.get(dataKey(id));
     const body = store.objects.get(recordKey(id));
     if (data?.kind !== 'data' || body?.kind !== 'record') continue;
-    ailments[Math.floor(strength * 10 * ailments.length) % ailments.length]?.(data, body, record);
+    snapshotDamages[Math.floor(strength * 10 * snapshotDamages.length) % snapshotDamages.length]?.(
+      data,
+      body,
+      record,
+    );
   }
   store.changed();
   return newest.length === 0 ? null : nothing;
 }
 
 type Body<Kind extends StoredBody['kind']> = Extract<StoredBody, { readonly kind: Kind }>;
-type Ailment = (data: Body<'data'>, record: Body<'record'>, was: SnapshotRecord) => void;
+type SnapshotDamage = (data: Body<'data'>, record: Body<'record'>, was: SnapshotRecord) => void;
 
-const ailments: readonly Ailment[] = [
+const snapshotDamages: readonly SnapshotDamage[] = [
   (data) => {
     data.damage = 'flipped';
   },
@@ -251,7 +255,11 @@ function loseMajority(world: World, fault: DrawnFault): (() => void) | null {
 }
 
 /** Repeats a request until it is accepted, or until the returned function is called. */
-function insist(world: World, machine: SimulatedMachine, orderOf: () => RestoreOrder): () => void {
+function insist(
+  world: World,
+  machine: SimulatedMachine,
+  orderOf: () => OperatorRestoreRequest,
+): () => void {
   let isOver = false;
   const attempt = () => {
     if (isOver) return;
@@ -264,11 +272,15 @@ function insist(world: World, machine: SimulatedMachine, orderOf: () => RestoreO
   };
 }
 
-function give(world: World, { life, name }: SimulatedMachine, order: RestoreOrder): boolean {
+function give(
+  world: World,
+  { life, name }: SimulatedMachine,
+  order: OperatorRestoreRequest,
+): boolean {
   if (life === null || !life.time.isRunning) return false;
   const { driver } = life.node;
   const event = { type: 'operator.restore.requested', order } as const;
-  if (refuseOrder(driver.snapshot.context, order) !== null) return false;
+  if (refuseRestoreRequest(driver.snapshot.context, order) !== null) return false;
   if (!driver.snapshot.charts.node.can(event)) return false;
   world.happened({ kind: 'ordered', machine: name, order });
   driver.send(event);

@@ -12,7 +12,7 @@ import { Reasons } from './checkers/reasons.ts';
 import { Replay } from './checkers/replay.ts';
 import { Restores } from './checkers/restores.ts';
 import { Shutdowns } from './checkers/shutdowns.ts';
-import { StoreKept } from './checkers/store-kept.ts';
+import { BackupRetentionChecker } from './checkers/store-kept.ts';
 import { StoredChanges } from './checkers/stored-changes.ts';
 import { Strangers } from './checkers/strangers.ts';
 import { TrueState } from './checkers/true-state.ts';
@@ -117,7 +117,7 @@ function safetyCheckers(draft: ClusterDraft, world: () => World): readonly Check
     new MemberChanges(draft, world),
     new OwnDataKept(),
     new Restores(world),
-    new StoreKept(world),
+    new BackupRetentionChecker(world),
     new Shutdowns(world),
     new TrueState(world),
     new StoredChanges(world),

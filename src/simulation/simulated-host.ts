@@ -10,7 +10,11 @@ import type { BootstrapPlan, EtcdLaunch, Identity } from '../../machines/facts.t
 import { withAbsentees } from '../../machines/lifecycle/absentees.ts';
 import { withLastMember, withReach } from '../../machines/lifecycle/older-copy.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
-import { type ClusterVersions, type Misfit, misfitBeside } from '../../machines/versions/fit.ts';
+import {
+  type ClusterVersions,
+  type VersionConflict,
+  versionConflictWithCluster,
+} from '../../machines/versions/fit.ts';
 import { seenByRestore } from '../backup/snapshots/read-store.ts';
 import type {
   CertificateManager,
@@ -251,8 +255,8 @@ export class SimulatedHost implements Host {
    * Returns why this machine's etcd is incompatible with the cluster, or null. Each machine has
    * only one version, as if it were pinned.
    */
-  fitEtcd(cluster: ClusterVersions): Promise<Misfit | null> {
-    return this.#ask((machine) => misfitBeside(versionOn(machine), cluster));
+  fitEtcd(cluster: ClusterVersions): Promise<VersionConflict | null> {
+    return this.#ask((machine) => versionConflictWithCluster(versionOn(machine), cluster));
   }
 
   fetchEtcd(): Promise<void> {
@@ -276,10 +280,10 @@ export class SimulatedHost implements Host {
       if (machine.etcd?.isRunning) throw new Error('an etcd runs on this data dir already');
       if (machine.launchEnds !== null) {
         const isLater = machine.launchEnds === 'newer-data' && disk.isEmpty;
-        return endsAtOnce(isLater ? 'bad-flags' : machine.launchEnds, machine.world);
+        return immediatelyExitingEtcd(isLater ? 'bad-flags' : machine.launchEnds, machine.world);
       }
       if (launch.settings && unknownFlag in launch.settings.flags) {
-        return endsAtOnce('bad-flags', machine.world);
+        return immediatelyExitingEtcd('bad-flags', machine.world);
       }
       disk.hasLeftovers = disk.isEmpty;
       const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = config.urls;
@@ -352,7 +356,7 @@ export class SimulatedHost implements Host {
 }
 
 /** Returns an etcd process that exits immediately, as it does with invalid flags. */
-function endsAtOnce(kind: EtcdExitKind, world: Machine['world']): EtcdProcess {
+function immediatelyExitingEtcd(kind: EtcdExitKind, world: Machine['world']): EtcdProcess {
   const reason = { kind, sentence: `etcd ended at once (${kind})` };
   const exited = world.passed(100).then(() => ({ requested: false, reason }));
   return { pid: 1, exited, stop: () => exited, release: () => undefined };

@@ -9,7 +9,7 @@ import type { SeenSnapshot } from '../disk/machine-mark.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { UnheardEtcd } from '../runtime/host.ts';
 import { configAt, type TlsStep } from './certificates/tls-step.ts';
-import { type CertificateFiles, filesOfOld } from './certificates/trust.ts';
+import { type CertificateFiles, oldCaFiles } from './certificates/trust.ts';
 import { EtcdDisk } from './etcd/disk.ts';
 import type { EtcdProcess } from './etcd/process.ts';
 import { Life } from './life.ts';
@@ -55,7 +55,7 @@ export class SimulatedMachine implements Machine {
   unheard: ReadonlyMap<string, UnheardEtcd> = new Map();
   /** The TLS options that an operator has configured. */
   tlsStep: TlsStep = 'plain';
-  #certificates = filesOfOld();
+  #certificates = oldCaFiles();
   knowsDisk = false;
   reach: LogReach | null = null;
   lastSeen: SeenSnapshot | undefined;

@@ -5,7 +5,7 @@ interface Timer {
   run: (() => void) | null;
 }
 
-const timersBetweenBreaths = 10_000;
+const timersBetweenYields = 10_000;
 
 /** The clock of a simulated world. It jumps from one timer to the next without waiting. */
 export class VirtualTime {
@@ -42,7 +42,7 @@ export class VirtualTime {
       next.run();
       await settled();
       this.#ran += 1;
-      if (this.#ran % timersBetweenBreaths === 0) await breath();
+      if (this.#ran % timersBetweenYields === 0) await yieldToEventLoop();
     }
     this.#nowMs = Math.max(this.#nowMs, untilMs);
   }
@@ -97,6 +97,6 @@ function settled(): Promise<void> {
 }
 
 /** Yields to the event loop, so that the process can handle messages and signals. */
-function breath(): Promise<void> {
+function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

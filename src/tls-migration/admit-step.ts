@@ -3,7 +3,7 @@ import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
 import { readListing } from './listing-file.ts';
-import { refuseStrangers } from './refuse-strangers.ts';
+import { refuseMismatchedCas } from './refuse-strangers.ts';
 
 /**
  * Before anything starts, refuses a migration step to or from TLS that would cut off this member.
@@ -14,7 +14,7 @@ export async function admitStep(config: NodeConfig): Promise<void> {
   const [identity, listing] = await Promise.all([readIdentity(stateDir), readListing(stateDir)]);
   const step = { peerUrl: urls.peerAdvertise, hasTls: tls !== null };
   const refusal = refuseStep(step, identity, listing);
-  if (refusal === null) return listing === null ? undefined : refuseStrangers(config, listing);
+  if (refusal === null) return listing === null ? undefined : refuseMismatchedCas(config, listing);
   const { sentence, remedy } = refusal;
   throw new E2dError(sentence, { code: 'E2D_TLS_MIGRATION', remedy });
 }

@@ -17,7 +17,7 @@ const timeoutMs = 2_000;
  * allowed, because it can be undone.
  * @throws E2dError `E2D_TLS_MIGRATION`
  */
-export async function refuseStrangers(
+export async function refuseMismatchedCas(
   { tls }: Pick<NodeConfig, 'tls'>,
   { others }: Pick<TlsListing, 'others'>,
 ): Promise<void> {

@@ -1,20 +1,20 @@
 import type { NodeContext } from '../../machines/context.ts';
 import { ownMember } from '../../machines/member/status.ts';
 import { ownPeerUrls } from '../../machines/tls-migration/decisions.ts';
-import { isListedOtherwise } from '../../machines/tls-migration/listing.ts';
-import { progressOf, progressSentence } from '../../machines/tls-migration/progress.ts';
+import { isListedWithOtherSchemes } from '../../machines/tls-migration/listing.ts';
+import { progressOf, tlsProgressMessage } from '../../machines/tls-migration/progress.ts';
 
 /**
  * Returns the progress of the TLS migration according to the member list, or null if none is
  * running.
  */
 export function tlsProgress({ observation }: Pick<NodeContext, 'observation'>): string | null {
-  return progressSentence((observation?.members ?? []).map(progressOf));
+  return tlsProgressMessage((observation?.members ?? []).map(progressOf));
 }
 
 /** Returns what blocks this node's next migration step, or null. */
-export function tlsObstacle(context: NodeContext): string | null {
+export function tlsMigrationBlocker(context: NodeContext): string | null {
   const own = ownMember(context);
-  const isWaiting = own !== undefined && isListedOtherwise(own, ownPeerUrls(context));
+  const isWaiting = own !== undefined && isListedWithOtherSchemes(own, ownPeerUrls(context));
   return isWaiting ? context.outdatedFlags : null;
 }

@@ -20,9 +20,9 @@ export function annotate(body: string, picture: Picture): string {
         const box = boxes.get(id);
         const arrow = arrows.get(id);
         return box !== undefined
-          ? `<g id="${id}" class="${classes}" data-state="${box.id}">\n${titleOf(tellBox(box))}`
+          ? `<g id="${id}" class="${classes}" data-state="${box.id}">\n${titleOf(boxTooltip(box))}`
           : arrow !== undefined
-            ? `<g class="${classes}"${endsOf(arrow)}>\n${titleOf(tellArrow(arrow))}`
+            ? `<g class="${classes}"${endsOf(arrow)}>\n${titleOf(arrowTooltip(arrow))}`
             : `<g class="${classes}">\n`;
       },
     );
@@ -44,11 +44,11 @@ function stateOf(boxId: string): string {
   return boxId.replace(/\.\*$/, '');
 }
 
-function tellBox({ label, state }: Box): string {
+function boxTooltip({ label, state }: Box): string {
   return [label, state?.description ?? null].filter((part) => part !== null).join(': ');
 }
 
-function tellArrow({ transitions }: Arrow): string {
+function arrowTooltip({ transitions }: Arrow): string {
   return transitions
     .map((one) => [transitionText(one), one.description].filter((part) => part !== null).join(': '))
     .join('\n');

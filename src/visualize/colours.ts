@@ -62,7 +62,7 @@ export function colourOf(state: ChartState): StateColour {
 }
 
 /** The fill of an active state that contains other states, not all of which are active. */
-export const ACTIVE_AROUND = '#fefce8';
+export const ACTIVE_PARENT_FILL = '#fefce8';
 
 /** Returns the colour of an arrow, by the kind of its trigger. */
 export function arrowColour(kind: TriggerKind): string {

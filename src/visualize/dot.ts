@@ -1,7 +1,7 @@
 import type { Chart, ChartState, ChartTransition } from './chart.ts';
 import {
   ACTIVE,
-  ACTIVE_AROUND,
+  ACTIVE_PARENT_FILL,
   arrowColour,
   colourOf,
   INK,
@@ -108,7 +108,7 @@ function lookOf({ id, state, active, boxes }: Box): Attributes {
     id: `state-${id}`,
     class: active ? `${role} active` : role,
     ...(boxes.length > 0 ? { style: 'rounded,filled', labeljust: 'c' } : {}),
-    fillcolor: boxes.length === 0 ? palette.fill : active ? ACTIVE_AROUND : '#f1f5f9',
+    fillcolor: boxes.length === 0 ? palette.fill : active ? ACTIVE_PARENT_FILL : '#f1f5f9',
     color: palette.stroke,
     fontcolor: INK,
     penwidth: active ? 3 : 1.3,

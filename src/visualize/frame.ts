@@ -9,14 +9,14 @@ import type { Subject } from './views.ts';
 import { escapeXml } from './xml.ts';
 
 const MARGIN = 20;
-const LEAST_WIDTH = 420;
+const MIN_PICTURE_WIDTH = 420;
 
 /** Returns a whole SVG file: a heading, the drawing, a legend and a caption. */
 export function framePicture(
   { chart, name, state, description }: Subject,
   drawing: Drawing,
 ): string {
-  const width = Math.max(drawing.width + 2 * MARGIN, LEAST_WIDTH);
+  const width = Math.max(drawing.width + 2 * MARGIN, MIN_PICTURE_WIDTH);
   const subtitle = wrapped(description, Math.floor((width - 2 * MARGIN) / 6.2));
   const colours = new Set(withDescendants(state).slice(1).map(colourOf));
   const legend = writeLegend(colours, width - 2 * MARGIN);

@@ -1,5 +1,5 @@
 import type { Chart, ChartTransition } from './chart.ts';
-import { ACTIVE, ACTIVE_AROUND, colourOf, INK, palettes } from './colours.ts';
+import { ACTIVE, ACTIVE_PARENT_FILL, colourOf, INK, palettes } from './colours.ts';
 import { arrowText } from './labels.ts';
 import { type Arrow, type Box, drawPicture, type View } from './picture.ts';
 
@@ -104,7 +104,7 @@ function writeClasses(boxes: readonly Box[]): readonly string[] {
     }
   };
   boxes.forEach(visit);
-  const around = { ...ACTIVE, fill: ACTIVE_AROUND };
+  const around = { ...ACTIVE, fill: ACTIVE_PARENT_FILL };
   return Object.entries({ ...palettes, around, active: ACTIVE }).flatMap(([name, palette]) => {
     const ids = members.get(name);
     const look = `fill:${palette.fill},stroke:${palette.stroke},color:${INK}`;

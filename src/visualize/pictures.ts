@@ -10,7 +10,7 @@ import { E2dError } from '../errors/e2d-error.ts';
  * @throws E2dError `E2D_NO_PICTURE` if there is no such picture.
  */
 export async function readPicture(name: string): Promise<string> {
-  const file = join(picturesFolder(), `${name}.svg`);
+  const file = join(picturesDirectory(), `${name}.svg`);
   if (!/^\w[\w.-]*$/.test(name)) {
     throw noPicture(name, file);
   }
@@ -25,7 +25,7 @@ export async function readPicture(name: string): Promise<string> {
  * Finds the pictures directory next to e2d's package.json, which is above both the sources and the
  * build.
  */
-function picturesFolder(): string {
+function picturesDirectory(): string {
   let folder = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(folder, 'package.json')) && folder !== dirname(folder)) {
     folder = dirname(folder);

@@ -15,8 +15,8 @@ function readState(node: AnyStateNode): ChartState {
     description: node.description?.replace(/\s+/g, ' ').trim() ?? null,
     tags: [...node.tags].sort(),
     initial: node.type === 'compound' ? firstTarget(node) : null,
-    entry: node.entry.filter(isOfTheChart).map(nameOfAction),
-    exit: node.exit.filter(isOfTheChart).map(nameOfAction),
+    entry: node.entry.filter(isAuthoredAction).map(nameOfAction),
+    exit: node.exit.filter(isAuthoredAction).map(nameOfAction),
     invokes: node.invoke.map(({ id, src }) => ({
       id,
       src: typeof src === 'string' ? src : '(anonymous)',
@@ -31,7 +31,7 @@ function readState(node: AnyStateNode): ChartState {
  * Checks whether the chart's author wrote an action. XState also adds entry and exit actions for
  * `after` timers.
  */
-function isOfTheChart(action: unknown): boolean {
+function isAuthoredAction(action: unknown): boolean {
   if (typeof action !== 'function' || !('type' in action)) {
     return true;
   }

@@ -1,4 +1,4 @@
-import { ACTIVE, ACTIVE_AROUND, INK, QUIET } from './colours.ts';
+import { ACTIVE, ACTIVE_PARENT_FILL, INK, QUIET } from './colours.ts';
 
 /** The style sheet of every picture. State colours are set on the elements themselves. */
 export const STYLE = `text { font-family: Helvetica, Arial, "Liberation Sans", sans-serif; fill: ${INK} }
@@ -15,6 +15,6 @@ export const STYLE = `text { font-family: Helvetica, Arial, "Liberation Sans", s
 .edge.error text { fill: #b91c1c }
 .edge.delay text { fill: #b45309 }
 .active > path { fill: ${ACTIVE.fill}; stroke: ${ACTIVE.stroke}; stroke-width: 3.5 }
-.cluster.active > path { fill: ${ACTIVE_AROUND} }
+.cluster.active > path { fill: ${ACTIVE_PARENT_FILL} }
 .at-one-moment .node:not(.active), .at-one-moment .cluster:not(.active), .at-one-moment .edge { opacity: 0.55 }
 `;

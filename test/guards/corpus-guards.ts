@@ -89,11 +89,11 @@ export const corpusGuards: readonly Guard[] = [
     guard: 'etcd is run while an order to go back waits for another node',
     prevents: 'Whole disks without an etcd, for a coordinator that is gone for ever.',
     file: 'machines/lifecycle/decide-restore.ts',
-    find: '  if (hasData && isBoundToGoBack(facts.identity) && !isCalledBack(facts)) return null;\n',
+    find: '  if (hasData && isBoundByRollback(facts.identity) && !isCalledBack(facts)) return null;\n',
     without: '',
     backedUpBy: {
       file: 'machines/paths/restore-from-snapshot/next-step.ts',
-      find: "return isBoundToGoBack(identity) && planStep?.kind === 'wait' && data.kind === 'readable';",
+      find: "return isBoundByRollback(identity) && planStep?.kind === 'wait' && data.kind === 'readable';",
       without: 'return false;',
     },
     caughtBy: inCorpus('Nodes that had agreed to go back never started etcd again'),

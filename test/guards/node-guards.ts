@@ -21,7 +21,7 @@ const prepareGuards: readonly Guard[] = [
     guard: 'a node that others count on keeps the peer address that they know',
     prevents: 'A member that nobody finds, and a new one at its old place.',
     file: 'machines/lifecycle/identity-at-start.ts',
-    find: "(isPinned ? refuseOther('--peer-addr', peerUrl, wanted.peerUrl) : null) ??",
+    find: "(isPinned ? assertMigratable('--peer-addr', peerUrl, wanted.peerUrl) : null) ??",
     without: '',
     caughtBy: inPrepare(
       'a node that others count on for a plan is refused at another peer address',

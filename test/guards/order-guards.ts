@@ -113,7 +113,7 @@ export const orderGuards: readonly Guard[] = [
     guard: 'a member does not give way to what was restored from a rival that it withstood',
     prevents: 'Writes with quorum that are given up because their rival was restored once more.',
     file: 'machines/lifecycle/decide-restore.ts',
-    find: 'if (comesOfAny(descentOf(record), own.withstood ?? [])) return false;',
+    find: 'if (descendsFromAny(descentOf(record), own.withstood ?? [])) return false;',
     without: '',
     caughtBy: inRestores('the same, and it was restored once more meanwhile'),
   },

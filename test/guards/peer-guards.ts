@@ -159,7 +159,7 @@ export const peerGuards: readonly Guard[] = [
     guard: 'a plan has exactly the required members, no two of them alike',
     prevents: 'A smaller cluster than was asked for, made of copies of one machine.',
     file: 'machines/lifecycle/plan.ts',
-    find: "const flaw = 'plan' in step ? flawOf(step.plan, facts.identity) : null;",
+    find: "const flaw = 'plan' in step ? planProblem(step.plan, facts.identity) : null;",
     without: 'const flaw = null;',
     caughtBy: {
       file: 'test/unit/machines/lifecycle/plan.test.ts',
@@ -246,7 +246,7 @@ export const peerGuards: readonly Guard[] = [
     guard: 'etcd does not start where one member has two disks, and the older one may vote',
     prevents: 'An old machine and a node that was away, which elect one another without the rest.',
     file: 'machines/lifecycle/decide.ts',
-    find: '    decideBesideSecondDisk(facts) ??\n',
+    find: '    decideWithSecondDisk(facts) ??\n',
     without: '',
     caughtBy: besideSecondDisk('it starts nothing beside a node that knows, and that one goes on'),
   },

@@ -44,7 +44,7 @@ export const restartGuards: readonly Guard[] = [
     guard: 'no database is defragmented while another member is not well, or is new',
     prevents: 'Two voters of three that serve nobody, for room on a disk.',
     file: 'machines/preflight/defragmentation.ts',
-    find: ' ?? refuseSecondAway(evidence)',
+    find: ' ?? refuseSecondUnavailable(evidence)',
     without: '',
     caughtBy: inDefragmentation('while another one is away'),
   },

@@ -260,8 +260,8 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'a node that waits for the coordinator of a plan runs its etcd meanwhile',
     prevents: 'Quorum lost with whole disks, because a coordinator does not come back.',
     file: decideRestore,
-    find: 'hasData && isBoundToGoBack(facts.identity) && !isCalledBack(facts)',
-    without: 'false && hasData && isBoundToGoBack(facts.identity) && !isCalledBack(facts)',
+    find: 'hasData && isBoundByRollback(facts.identity) && !isCalledBack(facts)',
+    without: 'false && hasData && isBoundByRollback(facts.identity) && !isCalledBack(facts)',
     caughtBy: inDecide('bound to go back, and the coordinator is gone'),
   },
   {

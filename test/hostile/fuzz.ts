@@ -132,7 +132,7 @@ async function feed(target: Target, input: Uint8Array, random: SeededRandom): Pr
   const elapsed = () => Math.min(performance.now() - startedMs, cpuMs());
   try {
     const work = target.feed(input, random);
-    if (work instanceof Promise) await unlessItHangs(work);
+    if (work instanceof Promise) await failOnHang(work);
     return { taken: true, elapsedMs: elapsed() };
   } catch (error) {
     const problem = problemOf(target, error);
@@ -160,7 +160,7 @@ async function fastest(target: Target, input: Uint8Array, seed: number): Promise
   return best;
 }
 
-async function unlessItHangs(work: Promise<unknown>): Promise<void> {
+async function failOnHang(work: Promise<unknown>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const hung = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error('it hangs')), underLoad(hangsAfterMs));

@@ -9,7 +9,7 @@ import { waitUntil } from './wait-until.ts';
 const script = join(import.meta.dirname, 'booted-machine.sh');
 
 /** Returns why a machine cannot be booted here, or null if it can. */
-export function obstacleToBoot(): string | null {
+export function bootBlocker(): string | null {
   if (process.geteuid?.() !== 0) return 'it takes root';
   if (!existsSync('/lib/systemd/systemd')) return 'systemd is not there';
   const mayMount = ['--mount', '--cgroup', 'mount', '-t', 'cgroup2', 'cgroup2', '/mnt'];

@@ -17,7 +17,7 @@ export const plan: BootstrapPlan = makePlan('nonce-c.0', ['a', 'b', 'c'].map(pla
 export const callOff = { kind: 'callOff', snapshotId: null, lineage: 'l1' } as const;
 
 /** `a` has acknowledged a plan for a cluster that is not running yet, and its e2d has restarted. */
-export function boundToBegin(snapshot?: BootstrapPlan['snapshot']): ChartRun {
+export function acknowledgedBootstrapRun(snapshot?: BootstrapPlan['snapshot']): ChartRun {
   const { snapshot: _, ...empty } = plan;
   const pinned = snapshot === undefined ? empty : { ...empty, snapshot };
   const own = identity('a', { plan: { stage: 'acknowledged', plan: pinned } });

@@ -5,7 +5,7 @@ import type {
   ClusterEvidence,
   MembershipChange,
   MembershipPolicy,
-  RaftLooks,
+  RaftProgressPair,
 } from '../../machines/membership/evidence.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 
@@ -134,7 +134,7 @@ export const policy: MembershipPolicy = {
 export function raftLooks(
   match: Readonly<Record<string, number>>,
   later: Readonly<Record<string, number>> = {},
-): RaftLooks {
+): RaftProgressPair {
   return {
     first: { commit: 1_002, match },
     second: { commit: 1_002, match: { ...match, ...later } },

@@ -28,7 +28,7 @@ export function provideChromium(): { readonly path: string } | { readonly reason
   waitForInstallation();
   const found = onPath();
   if (found !== null) return { path: found };
-  const [asRoot, problem] = waysToRoot();
+  const [asRoot, problem] = rootCommandPrefix();
   if (asRoot === null)
     return { reason: `${problem}: install chromium, or name one in TEST_CHROMIUM` };
   install(asRoot);
@@ -50,7 +50,7 @@ function answers(path: string): boolean {
 }
 
 /** Returns the command prefix for running as root, or the reason why that is not possible. */
-function waysToRoot(): [readonly string[], null] | [null, string] {
+function rootCommandPrefix(): [readonly string[], null] | [null, string] {
   if (!existsSync('/usr/bin/apt-get')) return [null, 'this machine has no apt-get'];
   if (process.getuid?.() === 0) return [[], null];
   const sudo = spawnSync('sudo', ['-n', 'true'], { stdio: 'ignore' });

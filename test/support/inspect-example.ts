@@ -128,7 +128,7 @@ export function suspectingRun(): InspectedRun {
 }
 
 /** A single node that has lost its disk, and needs an operator. */
-export function askingRun(): InspectedRun {
+export function needsOperatorRun(): InspectedRun {
   const own = { memberId: 'ma', clusterId: 'c1', lineage: 'l1', requiredSize: 1 };
   const known = identity('a', own);
   return new InspectedRun(undefined, settings('a', { requiredSize: 1 }))

@@ -9,7 +9,7 @@ const run = promisify(execFile);
 
 export type Pair = readonly [key: string, value: string];
 
-function toolOfEtcd(name: 'etcdctl' | 'etcdutl'): string {
+function etcdToolPath(name: 'etcdctl' | 'etcdutl'): string {
   const folder = process.env['E2D_ETCD_BIN_DIR'];
   return folder === undefined ? name : join(folder, name);
 }
@@ -18,7 +18,7 @@ async function etcdctl(endpoint: string, ...args: string[]): Promise<string> {
   const env = { PATH: process.env['PATH'], ETCDCTL_API: '3' };
   const options = { env, maxBuffer: 2 ** 26, timeout: underLoad(20_000) };
   const { stdout } = await run(
-    toolOfEtcd('etcdctl'),
+    etcdToolPath('etcdctl'),
     [...etcdctlFlags([endpoint]), '--dial-timeout=20s', '--command-timeout=20s', ...args],
     options,
   );
@@ -84,6 +84,6 @@ export async function watchFrom(endpoint: string, revision: number): Promise<str
 /** Returns the revision from `etcdutl snapshot status`. Rejects if the file is damaged. */
 export async function revisionInFile(file: string): Promise<number> {
   const args = ['snapshot', 'status', file, '-w', 'json'];
-  const { stdout } = await run(toolOfEtcd('etcdutl'), args);
+  const { stdout } = await run(etcdToolPath('etcdutl'), args);
   return (JSON.parse(stdout) as { readonly revision: number }).revision;
 }

@@ -16,7 +16,7 @@ export const laterE2d: readonly string[] = [
 const earlierCommit = 'e8a18a6e0faab0cb9f719b058e8304f3bf50ae4b';
 
 /** Checks whether the git history includes the first release. */
-export function isEarlierHere(): boolean {
+export function hasFirstReleaseCommit(): boolean {
   return spawnSync('git', ['cat-file', '-e', earlierCommit], { cwd: project }).status === 0;
 }
 

@@ -22,7 +22,7 @@ export default async function prepareRealTools(): Promise<void> {
   process.env['E2D_ETCD_BIN_DIR'] = dir;
   const notes = warnings.map((warning) => ` ${warning}`).join('');
   process.stderr.write(`Tests run etcd ${version} of ${dir}.${notes}\n`);
-  nameChromium();
+  exportChromiumPath();
   build();
 }
 
@@ -46,7 +46,7 @@ async function provideEtcd(): Promise<EtcdBinaries> {
 }
 
 /** A missing browser is not fatal here. Tests that need one skip or fail on their own. */
-function nameChromium(): void {
+function exportChromiumPath(): void {
   try {
     const provided = provideChromium();
     if ('path' in provided) process.env['TEST_CHROMIUM'] = provided.path;

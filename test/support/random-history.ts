@@ -182,7 +182,7 @@ async function callEtcd(url: string, path: string, body: Json): Promise<Json> {
 }
 
 /** Returns all client keys without a lease, in order, at a revision (default: the latest). */
-export async function lastingPairs(url: string, revision = 0): Promise<readonly Pair[]> {
+export async function unleasedPairs(url: string, revision = 0): Promise<readonly Pair[]> {
   const { kvs = [] } = await callEtcd(url, 'kv/range', { ...everyKey, revision: String(revision) });
   const text = (value?: string) => Buffer.from(value ?? '', 'base64').toString();
   return (kvs as { readonly key: string; readonly value?: string; readonly lease?: string }[])

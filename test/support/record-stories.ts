@@ -48,7 +48,7 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
     healthCheckTimeout: '5m',
     play: async ({ cluster, keep }) => {
       const leader = await cluster.leader();
-      await knowsItself(leader);
+      await waitUntilKnowsItLeads(leader);
       // etcd adds no member until all members have been connected for five seconds.
       await pause(absenceMs);
       await leader.killBoth();
@@ -96,7 +96,7 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
     healthCheckTimeout: '1m',
     play: async ({ cluster }) => {
       const leader = await cluster.leader();
-      await knowsItself(leader);
+      await waitUntilKnowsItLeads(leader);
       leader.freeze();
       await pause(absenceMs);
       leader.thaw();
@@ -161,7 +161,7 @@ export async function isWhole(
 const well = /etcd\.up\.healthy quorum\.held standing\.voting membership\.watching/;
 
 /** A node logs that it is the leader only after it has probed its etcd. */
-async function knowsItself(leader: TestNode): Promise<void> {
+async function waitUntilKnowsItLeads(leader: TestNode): Promise<void> {
   await waitUntil(
     async () => {
       const report = await leader.report();
@@ -175,7 +175,7 @@ async function knowsItself(leader: TestNode): Promise<void> {
 async function cutOffLeader({ cluster, network }: Stage): Promise<TestNode> {
   if (network === null) throw new Error('nobody can be cut off here');
   const leader = await cluster.leader();
-  await knowsItself(leader);
+  await waitUntilKnowsItLeads(leader);
   const { leaderId } = await leader.gateway.status();
   const [other] = cluster.nodes.filter((node) => node !== leader);
   network.cut(leader.host);

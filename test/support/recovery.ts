@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
-import type { Identity, RestoreOrder } from '../../machines/facts.ts';
+import type { Identity, OperatorRestoreRequest } from '../../machines/facts.ts';
 import { mayPassAfterStart } from '../../machines/restore-requests/refuse-request.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
 import { readIdentity } from '../../src/etcd/data-dir/identity-file.ts';
@@ -23,7 +23,10 @@ import { waitUntil } from './wait-until.ts';
 export const jump = 1_000_000_000;
 
 /** Sends a restore request to a node. Rejects if the node refuses it. */
-export async function giveOrder(node: TestNode, order: RestoreOrder): Promise<void> {
+export async function requestRestoreOn(
+  node: TestNode,
+  order: OperatorRestoreRequest,
+): Promise<void> {
   await askNode(
     join(node.dataDir, 'e2d', 'e2d.sock'),
     { method: 'restore', order },
@@ -32,13 +35,16 @@ export async function giveOrder(node: TestNode, order: RestoreOrder): Promise<vo
 }
 
 /**
- * Like `giveOrder`, but waits as `e2d restore` does while the node is not ready yet. etcd is
+ * Like `requestRestoreOn`, but waits as `e2d restore` does while the node is not ready yet. etcd is
  * healthy before gossip shows that every node runs. Any other error rejects at once.
  */
-export async function giveOrderWhenReady(node: TestNode, order: RestoreOrder): Promise<void> {
+export async function requestRestoreWhenReady(
+  node: TestNode,
+  order: OperatorRestoreRequest,
+): Promise<void> {
   const { error } = await waitUntil<{ readonly error: Error | null }>(
     () =>
-      giveOrder(node, order).then(
+      requestRestoreOn(node, order).then(
         () => ({ error: null }),
         (error: Error) => {
           if (mayPassAfterStart(error.message.replace('e2d refused: ', ''))) throw error;
@@ -91,7 +97,7 @@ export interface Past {
 }
 
 /** Writes keys to a healthy cluster, waits for a snapshot of them, and then writes more. */
-export async function makePast(cluster: TestCluster, shelf: Shelf): Promise<Past> {
+export async function prepareRollbackHistory(cluster: TestCluster, shelf: Shelf): Promise<Past> {
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const { gateway, endpoint } = cluster.node(0);
   const { lineage } = await identityOf(cluster.node(0));
@@ -107,12 +113,12 @@ export async function appPairs(endpoint: string): Promise<Pair[]> {
   return (await allPairs(endpoint)).filter(([key]) => key.startsWith('/app/'));
 }
 
-export function goBackTo({ snapshot, lineage }: Past): RestoreOrder {
+export function rollbackRequestFor({ snapshot, lineage }: Past): OperatorRestoreRequest {
   return { kind: 'goBack', snapshotId: snapshot.id, lineage };
 }
 
 /** Asserts that the cluster was rolled back to its snapshot, on all nodes and for all clients. */
-export async function expectGoneBack(
+export async function expectRolledBack(
   cluster: TestCluster,
   past: Past,
   lineage: string,
@@ -172,7 +178,10 @@ export async function expectIdentity(node: TestNode, lineage: string): Promise<v
  * Asserts that the discarded state was backed up under its own lineage. If the leader's scheduled
  * snapshot already had it, the restore takes no extra one.
  */
-export async function expectSecured(shelf: Shelf, past: Past): Promise<SnapshotRecord> {
+export async function expectDiscardedStateBackedUp(
+  shelf: Shelf,
+  past: Past,
+): Promise<SnapshotRecord> {
   const snapshots = await shelf.snapshots();
   const fresh = snapshots.find(({ lineage }) => lineage === past.lineage);
   expect(fresh?.revision).toBeGreaterThanOrEqual(past.laterRevision);
@@ -197,7 +206,7 @@ export function expectOneAtATime(writers: readonly ContinuousWriter[]): {
 }
 
 /** Returns the last revision in data that was moved aside, by starting an etcd on a copy of it. */
-export async function revisionAside(node: TestNode, folder: string): Promise<number> {
+export async function revisionOfMovedAsideData(node: TestNode, folder: string): Promise<number> {
   const scratch = mkdtempSync(join(tmpdir(), 'e2d-aside-'));
   cpSync(join(node.dataDir, folder), join(scratch, 'member'), { recursive: true });
   const host = new LoopbackBlock().next();

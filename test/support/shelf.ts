@@ -13,7 +13,7 @@ import { waitUntil } from './wait-until.ts';
 type Objects = ReadonlyMap<string, Buffer>;
 
 /** Frequent snapshots, and no automatic restore tests, which other tests cover. */
-const briskly = ['--snapshot-interval', '1s', '--snapshot-verify-interval', 'off'];
+const frequentSnapshotFlags = ['--snapshot-interval', '1s', '--snapshot-verify-interval', 'off'];
 
 const accessKey = { accessKeyId: 'AKIAEXAMPLE', secretAccessKey: 'a/secret+of=the-tests' };
 
@@ -31,7 +31,7 @@ export class Shelf {
     read: () => Promise<Objects>,
   ) {
     this.access = ['--snapshot-backup-url', url, ...access];
-    this.flags = [...this.access, ...briskly, ...flags];
+    this.flags = [...this.access, ...frequentSnapshotFlags, ...flags];
     this.#read = read;
   }
 
@@ -89,14 +89,14 @@ export class Shelf {
   }
 }
 
-export interface FileShelf {
+export interface FileTestStore {
   readonly folder: string;
   readonly shelf: Shelf;
   remove(): void;
 }
 
 /** Creates a backup store in a temporary directory. */
-export function fileShelf(flags: readonly string[] = []): FileShelf {
+export function fileTestStore(flags: readonly string[] = []): FileTestStore {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-shelf-'));
   return {
     folder,
@@ -106,7 +106,7 @@ export function fileShelf(flags: readonly string[] = []): FileShelf {
 }
 
 /** A backup store at `path` inside an existing directory. All files in the directory are listed. */
-export function shelfAt(folder: string, path: string, flags: readonly string[]): Shelf {
+export function testStoreAt(folder: string, path: string, flags: readonly string[]): Shelf {
   return new Shelf({ url: `file://${path}` }, flags, () => filesIn(folder));
 }
 
@@ -133,7 +133,7 @@ async function unlessGone<T>(reading: Promise<T>): Promise<T | null> {
   });
 }
 
-export interface S3Shelf {
+export interface S3TestStore {
   readonly server: S3Server;
   readonly shelf: Shelf;
 }
@@ -142,7 +142,7 @@ const bucket = 'backups';
 const prefix = 'prod/etcd';
 
 /** Creates a backup store on a new mock S3 server, which the caller must close. */
-export async function s3Shelf(flags: readonly string[] = []): Promise<S3Shelf> {
+export async function s3Shelf(flags: readonly string[] = []): Promise<S3TestStore> {
   const server = await startS3Server({ buckets: [bucket], credentials: [accessKey] });
   const { accessKeyId, secretAccessKey } = accessKey;
   const access = [

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { TestCluster } from './cluster.ts';
 import { clientPairs, fill, type Pair } from './keyspace.ts';
-import { type FileShelf, fileShelf } from './shelf.ts';
+import { type FileTestStore, fileTestStore } from './shelf.ts';
 
 /** A snapshot, and the keys that clients had written when it was taken. */
 export interface Volume {
@@ -17,15 +17,15 @@ export interface Library {
   readonly newer: Volume;
   readonly lineage: string;
   /** Returns a private copy for one test, with only these snapshots. */
-  copy(volumes?: readonly Volume[], flags?: readonly string[]): FileShelf;
+  copy(volumes?: readonly Volume[], flags?: readonly string[]): FileTestStore;
   remove(): void;
 }
 
 export const presumeLost = ['--restore-presume-lost-after', '1s'];
 
 /** Runs a single-node cluster until it has taken two snapshots. */
-export async function makeLibrary(flags: readonly string[] = []): Promise<Library> {
-  const { folder, shelf, remove } = fileShelf(flags);
+export async function makeSnapshotLibrary(flags: readonly string[] = []): Promise<Library> {
+  const { folder, shelf, remove } = fileTestStore(flags);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });
   try {
     await cluster.startHealthy();
@@ -41,7 +41,7 @@ export async function makeLibrary(flags: readonly string[] = []): Promise<Librar
     const newer = await volume(30);
     const copy = (volumes: readonly Volume[] = [older, newer], more: readonly string[] = []) => {
       // A different machine restores from the copy, and the original one is permanently gone.
-      const made = fileShelf([...flags, ...presumeLost, ...more]);
+      const made = fileTestStore([...flags, ...presumeLost, ...more]);
       for (const { snapshot } of volumes) {
         cpSync(join(folder, snapshot.id), join(made.folder, snapshot.id), { recursive: true });
       }

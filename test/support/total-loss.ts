@@ -25,7 +25,11 @@ export interface Lost {
 }
 
 /** Writes keys to a healthy cluster, and waits until a snapshot has them all. */
-export async function fillAndShelve(cluster: TestCluster, shelf: Shelf, keys = 40): Promise<Lost> {
+export async function fillAndSnapshot(
+  cluster: TestCluster,
+  shelf: Shelf,
+  keys = 40,
+): Promise<Lost> {
   const { gateway, endpoint } = cluster.node(0);
   await putKey(gateway, '/_e2d/left-over', '"of an earlier life"');
   const seenRevision = await fill(gateway, keys);

@@ -4,7 +4,7 @@ import { expectNothingLost, type Witnesses } from './cluster-assertions.ts';
 import type { HealthyView } from './healthy-view.ts';
 import type { Shelf } from './shelf.ts';
 import type { TestNode } from './test-node.ts';
-import { expectRestored, fillAndShelve, loseAll } from './total-loss.ts';
+import { expectRestored, fillAndSnapshot, loseAll } from './total-loss.ts';
 
 const flags = ['--health-check-timeout', '5s', '--max-removals-per-hour', '100'];
 
@@ -96,7 +96,7 @@ export class WholeLife {
   async returnsFromTotalLoss(): Promise<void> {
     await this.#settled();
     await this.#seen.writer.stop();
-    const filled = await fillAndShelve(this.cluster, this.#shelf);
+    const filled = await fillAndSnapshot(this.cluster, this.#shelf);
     const lost = await loseAll(this.cluster, this.#shelf, filled);
     this.cluster.start();
     await expectRestored(this.cluster, this.#shelf, lost);

@@ -1,6 +1,6 @@
 import { largest } from '../../largest.ts';
-import { type Candidates, candidatesFor, type PassedOver } from '../candidates.ts';
-import { type History, historyOf, livedBy } from '../lived.ts';
+import { type Candidates, candidatesFor, type SkippedSnapshot } from '../candidates.ts';
+import { type History, historiesOfLineage, historyOf } from '../lived.ts';
 import { leftAt } from '../moment.ts';
 import { mayBeNewer } from '../past.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
@@ -47,7 +47,7 @@ export function planLatest(all: StoreContents, requester: Requester): Outcome {
   const failed = (entry: SnapshotEntry) => requester.unusable?.has(entry.id) === true;
   const place = found.candidates.findIndex((entry) => !failed(entry));
   const first = found.candidates[place];
-  const newer: readonly PassedOver[] = [
+  const newer: readonly SkippedSnapshot[] = [
     ...found.obstructed,
     ...found.candidates
       .slice(0, first === undefined ? undefined : place)
@@ -89,7 +89,7 @@ export function planEndOfHistory(
 }
 
 /** A snapshot that has lost its record is listed like one of etcd-manager, but keeps its name. */
-function withoutRecord(first: SnapshotEntry, { entries }: Snapshots): readonly PassedOver[] {
+function withoutRecord(first: SnapshotEntry, { entries }: Snapshots): readonly SkippedSnapshot[] {
   if (!isE2dEntry(first)) return [];
   return entries
     .filter((entry) => entry.kind === 'etcd-manager' && parseSnapshotId(entry.id) !== null)
@@ -103,9 +103,9 @@ function withoutRecord(first: SnapshotEntry, { entries }: Snapshots): readonly P
 interface Skipping {
   /** The newest usable snapshot. */
   readonly first: SnapshotEntry;
-  readonly newer: readonly PassedOver[];
+  readonly newer: readonly SkippedSnapshot[];
   /** The newer snapshots that may be sound, and that only an operator may skip (S1). */
-  readonly doubts: readonly PassedOver[];
+  readonly doubts: readonly SkippedSnapshot[];
 }
 
 function planSkipping(
@@ -113,8 +113,8 @@ function planSkipping(
   contents: StoreContents,
   requester: Requester,
 ): Outcome {
-  const entryOf = ({ id }: PassedOver) => contents.entries.find((one) => one.id === id);
-  const blockedBy = (blocker: PassedOver, nearest: Refusal['nearest']) =>
+  const entryOf = ({ id }: SkippedSnapshot) => contents.entries.find((one) => one.id === id);
+  const blockedBy = (blocker: SkippedSnapshot, nearest: Refusal['nearest']) =>
     refusal(
       entryOf(blocker)?.kind === 'e2d' ? reasonAgainst(entryOf(blocker), requester) : 'damaged',
       `Cannot restore the latest revision: the newer snapshot ${blocker.id} cannot be used, and an older one may lack its keys, users or roles. ${blocker.sentence}`,
@@ -152,13 +152,15 @@ export function snapshotAlone(entry: SnapshotEntry): RestorePlan {
 function withoutRivals(contents: StoreContents, requester: Requester): StoreContents {
   const [lineage] = requester.lineages;
   if (lineage === undefined || !requester.isLineageCertain) return contents;
-  const own = new Set(livedBy(contents.entries, lineage).map((history) => history.lineage));
+  const own = new Set(
+    historiesOfLineage(contents.entries, lineage).map((history) => history.lineage),
+  );
   const entries = contents.entries.filter((one) => !isE2dEntry(one) || own.has(one.record.lineage));
   return { ...contents, entries };
 }
 
 function nothingUsable(
-  newest: PassedOver | undefined,
+  newest: SkippedSnapshot | undefined,
   entry: SnapshotEntry | undefined,
   requester: Requester,
 ): Refusal {
@@ -264,7 +266,7 @@ export function orphanLogs({ lineage, snapshots }: History, { entries, logs }: S
   const ids = new Set(entries.filter(isE2dEntry).map(({ id }) => id));
   const oldest = snapshots.at(-1);
   const isOnlyHistory =
-    livedBy(entries, lineage).filter((one) => one.lineage === lineage).length === 1;
+    historiesOfLineage(entries, lineage).filter((one) => one.lineage === lineage).length === 1;
   return [...logs.values()].filter(
     ({ start }) =>
       start.lineage === lineage &&

@@ -1,6 +1,6 @@
 import { currentLineage } from '../lineages.ts';
-import { type History, historyOf, livedBy, placeOf, rivalsAt } from '../lived.ts';
-import { momentInWords } from '../moment.ts';
+import { type History, historiesOfLineage, historyOf, placeOf, rivalsAt } from '../lived.ts';
+import { describePointInTime } from '../moment.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
 import { planEndOfHistory, planLatest, snapshotAlone } from './latest.ts';
@@ -42,10 +42,10 @@ export function historiesOf(
   entries: readonly SnapshotEntry[],
   { lineages: [known], isLineageCertain }: Pick<Requester, 'lineages' | 'isLineageCertain'>,
 ): readonly History[] | Refusal {
-  if (known !== undefined && isLineageCertain) return livedBy(entries, known);
+  if (known !== undefined && isLineageCertain) return historiesOfLineage(entries, known);
   const current = currentLineage(entries, known ?? null);
   if (current.kind === 'ambiguous') return ambiguous(current.leaves);
-  return current.lineage === null ? [] : livedBy(entries, current.lineage);
+  return current.lineage === null ? [] : historiesOfLineage(entries, current.lineage);
 }
 
 /** Finds the history that the cluster was in at a point, even if it was rolled back later. */
@@ -57,7 +57,7 @@ function historyAt(
   const lived = historiesOf(entries, requester);
   if ('kind' in lived) return lived;
   const history = lived[placeOf(point, lived)] ?? lived.at(-1);
-  const what = momentInWords(point);
+  const what = describePointInTime(point);
   if (history === undefined) {
     return refusal(
       'noSnapshot',

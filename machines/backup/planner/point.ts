@@ -1,6 +1,6 @@
 import { largest } from '../../largest.ts';
 import type { History } from '../lived.ts';
-import { isBefore, type Moment, momentInWords } from '../moment.ts';
+import { describePointInTime, isBefore, type Moment } from '../moment.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
 import { gapBefore, nearestPoints, reasonAgainst, refusal } from './refusals.ts';
 import { type Bounds, boundsAt, lastRecorded } from './time.ts';
@@ -43,7 +43,7 @@ export function planPoint(
   if (outcome?.kind !== 'refusal') throw new Error('There is always at least one window.');
   const obstacle = whyUnusable(previous, requester);
   if (obstacle === null) return outcome;
-  const message = `Cannot restore ${momentInWords(point)}: snapshot ${previous.id} cannot be used. ${obstacle}`;
+  const message = `Cannot restore ${describePointInTime(point)}: snapshot ${previous.id} cannot be used. ${obstacle}`;
   return refusal(reasonAgainst(previous, requester), message, outcome.nearest);
 }
 
@@ -67,14 +67,16 @@ function planInView(
     .find(({ record }) => record.revision <= revision);
   const target = { revision, previous: last ?? previous, preferred: point.from, isPinned: true };
   const what =
-    point.kind === 'time' ? `${momentInWords(point)} (revision ${revision})` : momentInWords(point);
+    point.kind === 'time'
+      ? `${describePointInTime(point)} (revision ${revision})`
+      : describePointInTime(point);
   return planFor(target, view) ?? gapBefore(revision, what, view, point.kind === 'time');
 }
 
 function beforeAll(point: Point, view: View): Refusal {
   return refusal(
     'noSnapshot',
-    `Cannot restore ${momentInWords(point)}: the backup store has no snapshot from before it.`,
+    `Cannot restore ${describePointInTime(point)}: the backup store has no snapshot from before it.`,
     nearestPoints(view, { atMost: 0, atLeast: 1 }),
   );
 }
@@ -83,7 +85,7 @@ function notCovered(point: Point, { lowest, highest }: Bounds, view: View): Refu
   const [atMost, atLeast] = [Math.min(lowest, highest), Math.max(lowest, highest)];
   return refusal(
     'notCovered',
-    `Cannot restore ${momentInWords(point)}: ${whyUnknown(lowest, highest, view)}.`,
+    `Cannot restore ${describePointInTime(point)}: ${whyUnknown(lowest, highest, view)}.`,
     nearestPoints(view, { atMost, atLeast }),
   );
 }

@@ -1,4 +1,4 @@
-import { defectOf, versionObstacle } from '../defects.ts';
+import { defectOf, snapshotVersionBlocker } from '../defects.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { wayFrom } from './runs.ts';
 import type { Refusal, Requester, RestorePoint } from './types.ts';
@@ -26,7 +26,7 @@ export function reasonAgainst(
   { unusable, etcdVersion }: Requester,
 ): Refusal['reason'] {
   if (entry === undefined || unusable?.has(entry.id) || defectOf(entry) !== null) return 'damaged';
-  return versionObstacle(entry, etcdVersion) === null ? 'key' : 'newer';
+  return snapshotVersionBlocker(entry, etcdVersion) === null ? 'key' : 'newer';
 }
 
 /** Finds the last restorable revision up to `atMost`, and the first one from `atLeast` on. */

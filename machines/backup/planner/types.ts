@@ -1,4 +1,4 @@
-import type { PassedOver } from '../candidates.ts';
+import type { SkippedSnapshot } from '../candidates.ts';
 import type { JoinedChain, SeenSpan, Segment } from '../chain.ts';
 import type { CoverageRecord } from '../coverage-records.ts';
 import type { Moment } from '../moment.ts';
@@ -86,7 +86,7 @@ export interface RestorePlan {
   /** True if the snapshot must be rejected when its database turns out to be past `revision`. */
   readonly isPinned: boolean;
   /** Newer snapshots that cannot be used, and whose writes the plan may lack. */
-  readonly skipped: readonly PassedOver[];
+  readonly skipped: readonly SkippedSnapshot[];
   readonly warnings: readonly string[];
 }
 

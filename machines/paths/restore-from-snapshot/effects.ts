@@ -2,8 +2,8 @@ import type {
   BootstrapPlan,
   FormerMember,
   Identity,
+  OperatorRestoreRequest,
   PinnedSnapshot,
-  RestoreOrder,
 } from '../../facts.ts';
 import { effect } from '../../runtime/declare.ts';
 import type { TakeoverRequest } from '../../shutdown/facts.ts';
@@ -19,7 +19,7 @@ export const restoreActors = {
   /** Restores nothing yet (S4). */
   chooseSnapshot: effect<
     {
-      readonly order: RestoreOrder | null;
+      readonly order: OperatorRestoreRequest | null;
       /** The lineage that this node remembers, and its parent. Empty if it remembers none. */
       readonly lineages: readonly string[];
       /** The newest valid snapshot of each other node, or null if there are no other nodes. */

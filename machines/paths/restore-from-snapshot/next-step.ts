@@ -1,5 +1,5 @@
 import type { Fault, Peer } from '../../facts.ts';
-import { isBoundToGoBack } from '../../lifecycle/going-back.ts';
+import { isBoundByRollback } from '../../lifecycle/going-back.ts';
 import { etcdIsNotRunning } from '../../member/status.ts';
 import { decidedTo } from '../../node/current-decision.ts';
 import { unableToGoBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
@@ -146,5 +146,5 @@ export function othersCannotRollBack(context: RestoreContext): boolean {
 
 /** This node has done its part of the rollback. The others may take long, or never finish. */
 export function rollbackWaitsForOthers({ identity, planStep, data }: RestoreContext): boolean {
-  return isBoundToGoBack(identity) && planStep?.kind === 'wait' && data.kind === 'readable';
+  return isBoundByRollback(identity) && planStep?.kind === 'wait' && data.kind === 'readable';
 }

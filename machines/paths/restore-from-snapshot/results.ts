@@ -1,4 +1,4 @@
-import type { Fault, PinnedSnapshot, RestoreOrder } from '../../facts.ts';
+import type { Fault, OperatorRestoreRequest, PinnedSnapshot } from '../../facts.ts';
 import { message } from '../../messages.ts';
 import { unableToGoBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
 import { nothingPrepared, type RestoreContext, type RestoreUpdate } from './context.ts';
@@ -8,7 +8,7 @@ export function recordChoice({ order }: RestoreContext, choice: PinnedSnapshot):
   return { choice: { ...choice, ...approvalOf(order) }, failedRestores: 0 };
 }
 
-function approvalOf(order: RestoreOrder | null): Partial<PinnedSnapshot> {
+function approvalOf(order: OperatorRestoreRequest | null): Partial<PinnedSnapshot> {
   if (order?.kind === 'approve') return { isOrdered: true };
   if (order === null || order.lineage === null) return {};
   const { kind, lineage, successor } = order;
@@ -68,7 +68,7 @@ export function forgetChoice(): RestoreUpdate {
 /** A withdrawn rollback counts as a failure, so that the files it has staged are removed. */
 export function recordWithdrawal(
   context: RestoreContext,
-  order: RestoreOrder | null,
+  order: OperatorRestoreRequest | null,
 ): RestoreUpdate {
   const leastFailures = order?.kind === 'goBack' ? 1 : 0;
   return { choice: null, failedRestores: Math.max(context.failedRestores, leastFailures) };

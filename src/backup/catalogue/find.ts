@@ -29,7 +29,10 @@ export function findEntry(
   }
   const isTime = /^[\d-]+T[\d:.]+Z$/.test(text);
   const hint = isTime ? ' To restore the state at that time, use --to-time.' : '';
-  throw unknown(`There is no snapshot "${text}".`, didYouMean(nearMisses(entries, text)) + hint);
+  throw unknown(
+    `There is no snapshot "${text}".`,
+    didYouMean(similarSnapshots(entries, text)) + hint,
+  );
 }
 
 /**
@@ -70,17 +73,20 @@ function didYouMean(entries: readonly SnapshotEntry[]): string {
  * Finds the snapshots whose ID contains the text. Failing that, finds those whose ID shares the
  * longest prefix with it, if that prefix is at least half of the text.
  */
-function nearMisses(entries: readonly SnapshotEntry[], text: string): readonly SnapshotEntry[] {
+function similarSnapshots(
+  entries: readonly SnapshotEntry[],
+  text: string,
+): readonly SnapshotEntry[] {
   if (text.trim() === '') return [];
   const within = entries.filter(({ id }) => id.includes(text));
   if (within.length > 0) return within;
-  const alike = entries.map((entry) => ({ entry, length: commonStart(entry.id, text) }));
+  const alike = entries.map((entry) => ({ entry, length: commonPrefixLength(entry.id, text) }));
   const longest = largest(alike.map(({ length }) => length));
   if (longest * 2 < text.length) return [];
   return alike.filter(({ length }) => length === longest).map(({ entry }) => entry);
 }
 
-function commonStart(a: string, b: string): number {
+function commonPrefixLength(a: string, b: string): number {
   let length = 0;
   while (length < a.length && a[length] === b[length]) length++;
   return length;

@@ -8,14 +8,14 @@ export const META_FILE = '_etcd_backup.meta';
 /** e2d's own record of the snapshot, written after the data is complete. */
 export const RECORD_FILE = 'e2d.json';
 /** Written first, to distinguish an interrupted upload from the data of other tools. */
-export const BEGUN_FILE = 'e2d.begun.json';
+export const UPLOAD_MARKER_FILE = 'e2d.begun.json';
 
 const PROOF_FILE = /^e2d\.proof-\d{8}T\d{6}Z\.json$/;
 
 export const dataKey = (id: string): string => `${id}/${DATA_FILE}`;
 export const metaKey = (id: string): string => `${id}/${META_FILE}`;
 export const recordKey = (id: string): string => `${id}/${RECORD_FILE}`;
-export const begunKey = (id: string): string => `${id}/${BEGUN_FILE}`;
+export const uploadMarkerKey = (id: string): string => `${id}/${UPLOAD_MARKER_FILE}`;
 
 /**
  * Returns the key of a restore test result, such as `e2d.proof-20261121T100000Z.json`. These names
@@ -30,9 +30,9 @@ export function isProofFile(name: string): boolean {
 }
 
 /** The content of `e2d.begun.json`. */
-export const begunSchema = z.object({
+export const uploadMarkerSchema = z.object({
   lineage: z.string().min(1),
   begunAt: z.iso.datetime(),
 });
 
-export type Begun = Readonly<z.infer<typeof begunSchema>>;
+export type Begun = Readonly<z.infer<typeof uploadMarkerSchema>>;

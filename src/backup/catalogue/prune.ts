@@ -12,7 +12,7 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { listChainFolders, removeChain } from '../chain/chain-folders.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 import { inParallel } from './in-parallel.ts';
-import { BEGUN_FILE, begunSchema, metaKey, recordKey } from './layout.ts';
+import { metaKey, recordKey, UPLOAD_MARKER_FILE, uploadMarkerSchema } from './layout.ts';
 import { ObjectReader } from './object-reader.ts';
 import type { Catalogue, Listing } from './read-catalogue.ts';
 
@@ -69,9 +69,9 @@ export async function pruneStore(
   const plan = planRetention({ ...request, policy: latest ?? request.policy, entries, chained });
   const going = [
     ...plan.verdicts.filter(({ keep }) => !keep),
-    ...(await abandonedOf({ entries, unfinished }, objects, request)),
+    ...(await findAbandonedUploads({ entries, unfinished }, objects, request)),
   ];
-  const oldest = oldestMoment(plan, entries, chained);
+  const oldest = earliestRestorePoint(plan, entries, chained);
   if (dryRun)
     return { plan, removed: going.map(removalOf), failed: [], locked: [], problems, ...oldest };
   if (plan.refusal === null) {
@@ -103,7 +103,7 @@ export async function pruneStore(
 }
 
 /** Returns the time of the oldest snapshot whose change log is kept. */
-function oldestMoment(
+function earliestRestorePoint(
   { verdicts, unchained }: RetentionPlan,
   entries: readonly SnapshotEntry[],
   chained: ReadonlySet<string>,
@@ -126,19 +126,19 @@ export async function removeSnapshot(
   await objects.remove(metaKey(id), bounds);
   await objects.remove(recordKey(id), bounds);
   const rest = await objects.list(`${id}/`, bounds);
-  const rank = ({ key }: StoredObject) => (key === `${id}/${BEGUN_FILE}` ? 1 : 0);
+  const rank = ({ key }: StoredObject) => (key === `${id}/${UPLOAD_MARKER_FILE}` ? 1 : 0);
   for (const { key } of [...rest].sort((a, b) => rank(a) - rank(b))) {
     await objects.remove(key, bounds);
   }
 }
 
 /** Finds this lineage's abandoned uploads. Their age is measured against later snapshots. */
-async function abandonedOf(
+async function findAbandonedUploads(
   { entries, unfinished }: Pick<Listing, 'entries' | 'unfinished'>,
   objects: ObjectStore,
   { lineage, nowMs, inProgress, signal }: PruneRequest,
 ): Promise<Removal[]> {
-  const reader = new ObjectReader(objects, begunSchema);
+  const reader = new ObjectReader(objects, uploadMarkerSchema);
   const newestFirst = histories(entries).get(lineage) ?? [];
   const old = unfinished.filter(({ id }) => {
     const parts = parseSnapshotId(id);

@@ -3,24 +3,27 @@ import { mayBeNewer } from '../../../machines/backup/past.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId, timeOfName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { histories, inOrder } from '../../../machines/backup/snapshot-order.ts';
-import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type {
+  RestoreTestRecord,
+  SnapshotRecord,
+} from '../../../machines/backup/snapshot-record.ts';
 import { harmless, shortened } from '../../errors/shown.ts';
 import { withLaterChanges } from '../chain/chain-folders.ts';
 import type { Bounds, OpenStore, StoredObject } from '../store/object-store.ts';
 import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
 import { inParallel } from './in-parallel.ts';
 import {
-  BEGUN_FILE,
   type Begun,
-  begunSchema,
   DATA_FILE,
   isProofFile,
   META_FILE,
   metaKey,
   RECORD_FILE,
+  UPLOAD_MARKER_FILE,
+  uploadMarkerSchema,
 } from './layout.ts';
 import { ObjectReader, type Reading } from './object-reader.ts';
-import { SeenObjects } from './seen-objects.ts';
+import { CachedObjectListing } from './seen-objects.ts';
 import { proofSchema, snapshotRecordSchema } from './snapshot-record.ts';
 import { MARK_FILE, markSchema, type StoreMark } from './store-mark.ts';
 
@@ -51,7 +54,7 @@ export interface UnfinishedUpload {
  * snapshot previously seen there, so that its loss can be detected, or to null if none is recorded.
  * `holds` checks whether the backup store has a snapshot.
  */
-export type Recognise = (
+export type VerifyStoreIdentity = (
   mark: Listing['mark'],
   holds: (snapshotId: string) => Promise<boolean>,
 ) => Promise<UnknownSnapshot | null>;
@@ -103,22 +106,22 @@ const LONGEST_ID = 256;
 export class Catalogue {
   readonly store: OpenStore;
   readonly #records: ObjectReader<SnapshotRecord>;
-  readonly #proofs: ObjectReader<ProofRecord>;
+  readonly #proofs: ObjectReader<RestoreTestRecord>;
   readonly #metas: ObjectReader<BackupMeta>;
   readonly #begun: ObjectReader<Begun>;
   readonly #marks: ObjectReader<StoreMark>;
-  readonly #recognise: Recognise;
-  readonly #seen: SeenObjects;
+  readonly #recognise: VerifyStoreIdentity;
+  readonly #seen: CachedObjectListing;
 
   /** Listing fails if `recognise` rejects the backup store. */
-  constructor(store: OpenStore, recognise: Recognise = async () => null) {
+  constructor(store: OpenStore, recognise: VerifyStoreIdentity = async () => null) {
     this.store = store;
     this.#recognise = recognise;
-    this.#seen = new SeenObjects(store.objects);
+    this.#seen = new CachedObjectListing(store.objects);
     this.#records = new ObjectReader(store.objects, snapshotRecordSchema);
     this.#proofs = new ObjectReader(store.objects, proofSchema);
     this.#metas = new ObjectReader(store.objects, backupMetaSchema);
-    this.#begun = new ObjectReader(store.objects, begunSchema);
+    this.#begun = new ObjectReader(store.objects, uploadMarkerSchema);
     this.#marks = new ObjectReader(store.objects, markSchema);
   }
 
@@ -139,7 +142,7 @@ export class Catalogue {
     const single = await this.store.single({ signal });
     this.#forgetAllBut(objects);
     const found = foldersOf(objects);
-    const folders = found.filter(({ id }) => !isOddName(id));
+    const folders = found.filter(({ id }) => !isUnsafeName(id));
     const readings = await inParallel(
       folders.flatMap(shown),
       (folder, either) => this.#readFolder(folder, { signal: either }),
@@ -152,9 +155,10 @@ export class Catalogue {
       entries.push({ kind: 'single', id, takenAt, storedBytes });
     }
     const ordered = inOrder(entries);
-    const closed = objects.flatMap(closedSnapshot);
+    const closed = objects.flatMap(inaccessibleSnapshot);
     const unread = [...readings.flatMap(({ unknown }) => unknown ?? []), ...closed];
-    const missed = remembered && isMissed(remembered, entries, unread) ? [remembered] : [];
+    const missed =
+      remembered && isKnownSnapshotMissing(remembered, entries, unread) ? [remembered] : [];
     return {
       mark,
       names: [...found.map(({ id }) => id), ...(single === null ? [] : [single.name])].sort(),
@@ -164,7 +168,7 @@ export class Catalogue {
       problems: [
         ...readings.flatMap(({ problems }) => problems),
         ...closed.map(({ problem }) => problem),
-        ...found.filter(({ id }) => isOddName(id)).map(oddName),
+        ...found.filter(({ id }) => isUnsafeName(id)).map(unsafeNameMessage),
         ...missed.map(({ problem }) => problem),
       ],
       unknown: [...unread, ...missed],
@@ -224,7 +228,7 @@ export class Catalogue {
   async #latestProof(
     { id, files }: Folder,
     bounds: Bounds,
-  ): Promise<{ proof: ProofRecord | null; problems: readonly string[] }> {
+  ): Promise<{ proof: RestoreTestRecord | null; problems: readonly string[] }> {
     const problems: string[] = [];
     const proofs = [...files].filter(([name]) => isProofFile(name));
     const latestFirst = proofs.sort(([a], [b]) => (a < b ? 1 : -1));
@@ -251,7 +255,7 @@ export class Catalogue {
     { id, files }: Folder,
     { file, reading, bounds }: { file: string; reading: Unread; bounds: Bounds },
   ): Promise<FolderReading> {
-    const begun = files.get(BEGUN_FILE);
+    const begun = files.get(UPLOAD_MARKER_FILE);
     const told = begun === undefined ? null : await this.#begun.read(begun, bounds);
     const problem = `Snapshot ${id} is left out: its ${file} ${reading.problem}.`;
     const lineage = told?.ok === true ? told.value.lineage : null;
@@ -272,7 +276,7 @@ export class Catalogue {
  * replace it. It then counts as unknown (S1). A backup store that is being copied back can list a
  * snapshot before all of its data has arrived.
  */
-function isMissed(
+function isKnownSnapshotMissing(
   remembered: UnknownSnapshot,
   entries: readonly SnapshotEntry[],
   unread: readonly UnknownSnapshot[],
@@ -293,11 +297,11 @@ function skipped({ id }: Folder, why: string): FolderReading {
  * Checks whether a name is too long or unsafe to print. No backup tool creates such names, and they
  * could contain terminal control sequences.
  */
-function isOddName(id: string): boolean {
+function isUnsafeName(id: string): boolean {
   return id.length > LONGEST_ID || harmless(id) !== id;
 }
 
-function oddName({ id }: Folder): string {
+function unsafeNameMessage({ id }: Folder): string {
   const shown = JSON.stringify(harmless(shortened(id, LONGEST_ID)));
   return `A folder is left out, whose name no snapshot has: ${shown}.`;
 }
@@ -308,9 +312,9 @@ function isTime(timeMs: number): boolean {
 }
 
 /** Reports an inaccessible directory as an unknown snapshot, if it is named like one. */
-function closedSnapshot({ key, problem }: StoredObject): UnknownSnapshot[] {
+function inaccessibleSnapshot({ key, problem }: StoredObject): UnknownSnapshot[] {
   const id = key.slice(0, -1);
-  if (problem === undefined || timeOfName(id) === null || isOddName(id)) return [];
+  if (problem === undefined || timeOfName(id) === null || isUnsafeName(id)) return [];
   const sentence = `Snapshot ${id} is left out: its folder may not be looked into (${problem}): let the user that e2d runs as own it.`;
   const isOwn = parseSnapshotId(id) !== null;
   return [{ id, isOwn, lineage: null, isBroken: false, problem: sentence }];
@@ -337,6 +341,6 @@ function shown({ id, files }: Folder): Shown[] {
 }
 
 function unfinishedUpload(folder: Folder): UnfinishedUpload[] {
-  const begun = folder.files.get(BEGUN_FILE);
+  const begun = folder.files.get(UPLOAD_MARKER_FILE);
   return begun === undefined || shown(folder).length > 0 ? [] : [{ id: folder.id, begun }];
 }

@@ -1,4 +1,4 @@
-import { chainFolder } from '../../../machines/backup/chain.ts';
+import { changeLogDirectory } from '../../../machines/backup/chain.ts';
 import { timeOfName } from '../../../machines/backup/snapshot-id.ts';
 import { type Clock, systemClock } from '../../clock/clock.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
@@ -6,7 +6,7 @@ import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts
 /** How many of the latest snapshots are listed on every call. */
 const latestCount = 64;
 /** The interval between full listings. */
-const wholeEveryMs = 3_600_000;
+const fullListingIntervalMs = 3_600_000;
 
 interface Seen {
   readonly atMs: number;
@@ -18,7 +18,7 @@ interface Seen {
 }
 
 /** Lists the objects in a backup store, excluding the change logs. */
-export class SeenObjects {
+export class CachedObjectListing {
   readonly #objects: ObjectStore;
   readonly #clock: Pick<Clock, 'nowMs'>;
   #seen: Seen | null = null;
@@ -30,7 +30,7 @@ export class SeenObjects {
 
   async listAll({ signal }: Bounds): Promise<readonly StoredObject[]> {
     const atMs = this.#clock.nowMs();
-    const found = await this.#objects.list('', { signal, except: `${chainFolder}/` });
+    const found = await this.#objects.list('', { signal, except: `${changeLogDirectory}/` });
     this.#seen = seenIn(found, atMs);
     return found;
   }
@@ -42,10 +42,10 @@ export class SeenObjects {
    */
   async listLatest({ signal }: Bounds): Promise<readonly StoredObject[]> {
     const seen = this.#seen;
-    if (seen === null || this.#clock.nowMs() - seen.atMs >= wholeEveryMs) {
+    if (seen === null || this.#clock.nowMs() - seen.atMs >= fullListingIntervalMs) {
       return this.listAll({ signal });
     }
-    const bounds = { signal, except: `${chainFolder}/`, after: seen.upTo };
+    const bounds = { signal, except: `${changeLogDirectory}/`, after: seen.upTo };
     const found = await this.#objects.list('', bounds);
     const isSameStore = found.some(({ key }) => key.startsWith(seen.latest));
     return isSameStore ? [...seen.older, ...found] : this.listAll({ signal });

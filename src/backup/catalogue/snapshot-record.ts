@@ -1,5 +1,8 @@
 import { z } from 'zod';
-import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type {
+  RestoreTestRecord,
+  SnapshotRecord,
+} from '../../../machines/backup/snapshot-record.ts';
 
 const digest = z.string().regex(/^[0-9a-f]{64}$/);
 const count = z.int().nonnegative();
@@ -69,7 +72,7 @@ const storedProofSchema = z.object({
 });
 
 export const proofSchema = storedProofSchema.transform(
-  ({ isInconclusive, ...proof }): ProofRecord =>
+  ({ isInconclusive, ...proof }): RestoreTestRecord =>
     isInconclusive ? { ...proof, outcome: 'inconclusive' } : proof,
 );
 
@@ -77,7 +80,10 @@ export const proofSchema = storedProofSchema.transform(
  * Converts a restore test result to its stored form. Older versions know only two outcomes, and
  * reject any other.
  */
-export function storedProof({ outcome, ...proof }: ProofRecord): z.infer<typeof storedProofSchema> {
+export function storedProof({
+  outcome,
+  ...proof
+}: RestoreTestRecord): z.infer<typeof storedProofSchema> {
   return outcome === 'inconclusive'
     ? { ...proof, outcome: 'proven', isInconclusive: true }
     : { ...proof, outcome };

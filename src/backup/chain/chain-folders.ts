@@ -7,7 +7,7 @@ import { inParallel } from '../catalogue/in-parallel.ts';
 import type { Bounds, ListBounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 import { lineageFolder } from './stored-chain.ts';
 
-const removalsAtOnce = 8;
+const removalConcurrency = 8;
 
 type Folders = ReadonlyMap<string, readonly StoredObject[]>;
 
@@ -95,9 +95,9 @@ export async function removeChain(
     .map(({ key }) => key)
     .sort()
     .reverse();
-  for (let at = 0; at < newestFirst.length; at += removalsAtOnce) {
-    const some = newestFirst.slice(at, at + removalsAtOnce);
+  for (let at = 0; at < newestFirst.length; at += removalConcurrency) {
+    const some = newestFirst.slice(at, at + removalConcurrency);
     const remove = (key: string, either: AbortSignal) => objects.remove(key, { signal: either });
-    await inParallel(some, remove, { atMost: removalsAtOnce, signal });
+    await inParallel(some, remove, { atMost: removalConcurrency, signal });
   }
 }

@@ -8,9 +8,9 @@ import { readHead, readSegment } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
 import type { StoredChain } from './stored-chain.ts';
 
-/** Up to `aheadCount` segments are prefetched. Larger segments than this are read on demand. */
-const aheadBytes = 8 * 1024 * 1024;
-const aheadCount = 8;
+/** Up to `prefetchCount` segments are prefetched. Larger segments than this are read on demand. */
+const maxPrefetchBytes = 8 * 1024 * 1024;
+const prefetchCount = 8;
 
 export interface ChainReading extends Bounds {
   /** The last revision to read. Defaults to the last restorable one. */
@@ -38,7 +38,7 @@ export async function* readChain(
   let safe = from === undefined ? start.revision : from.first - 1;
   let { hash = from === undefined ? RunningHash.from(start, key) : null } = reading;
   const broken = (what: string, cause?: unknown) =>
-    brokenBetween({ safe, last: chain.last }, what, cause);
+    damagedSegmentError({ safe, last: chain.last }, what, cause);
   const wanted = chain.segments.filter(({ first }) => first > safe && first <= to);
   for await (const { segment, stored } of fetched(objects, wanted, { signal })) {
     // S1: if another node stored the same revisions, the two copies must match.
@@ -76,7 +76,7 @@ export async function pointBefore(
   return { revision: first - 1, digest: before };
 }
 
-export function brokenBetween(
+export function damagedSegmentError(
   { safe, last }: { readonly safe: number; readonly last: number },
   what: string,
   cause?: unknown,
@@ -101,8 +101,8 @@ async function* fetched(
 ): AsyncGenerator<Fetched> {
   const ahead = new Map<Segment, Promise<readonly Uint8Array[]>>();
   for (const [index, segment] of segments.entries()) {
-    for (const next of segments.slice(index, index + aheadCount)) {
-      if (next.storedBytes > aheadBytes || ahead.has(next)) continue;
+    for (const next of segments.slice(index, index + prefetchCount)) {
+      if (next.storedBytes > maxPrefetchBytes || ahead.has(next)) continue;
       const bytes = gathered(objects, next, bounds);
       // Avoids an unhandled rejection. The promise is awaited later, in order.
       bytes.catch(() => undefined);

@@ -34,7 +34,7 @@ export async function* readSegment(
   stored: AsyncIterable<Uint8Array>,
   { start, hash, keys }: SegmentOptions,
 ): AsyncGenerator<StoredRevision> {
-  let gathering: Gathering | null = null;
+  let gathering: PendingRevision | null = null;
   let leases: StoredLease[] = [];
   let liveHash: LiveHash | undefined;
   let head: SegmentHead | null = null;
@@ -90,7 +90,7 @@ export async function readHead(
   throw noHead();
 }
 
-interface Gathering extends StoredRevision {
+interface PendingRevision extends StoredRevision {
   readonly leases: StoredLease[];
   readonly events: StoredEvent[];
 }
@@ -113,7 +113,7 @@ async function* linesOf(
   stored: AsyncIterable<Uint8Array>,
   keys: readonly SnapshotKey[],
 ): AsyncGenerator<Uint8Array> {
-  const layers = new Layers({ keys, fits: beginsAsGzip });
+  const layers = new Layers({ keys, fits: hasGzipHeader });
   const opened = new ChunkReader(layers.open(new ChunkReader(stored)));
   try {
     const text = (await beginsWith(opened, gzipMagic)) ? gunzip(opened.rest()) : opened.rest();
@@ -132,6 +132,6 @@ async function* linesOf(
 }
 
 /** Matches the header that `gzip` writes, which has no file name and no timestamp. */
-function beginsAsGzip(start: Uint8Array): boolean {
+function hasGzipHeader(start: Uint8Array): boolean {
   return Buffer.from(start).toString('hex').startsWith('1f8b080000000000');
 }

@@ -5,7 +5,7 @@ import { corrupt } from '../formats/format-errors.ts';
 import { gzipStored } from '../formats/gzip.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
-import { isAlreadyThere } from '../store/store-error.ts';
+import { isAlreadyExistsError } from '../store/store-error.ts';
 import { readHead, readSegment } from './read-segment.ts';
 import { type ChainStart, RunningHash } from './running-hash.ts';
 import type { ClosedSegment } from './segment-writer.ts';
@@ -33,7 +33,7 @@ export async function storeSegment(
     const stored = key === null ? content : gzipStored(encrypt(content, { key, plainBytes }));
     await objects.create(segmentKey(start, name), stored, bounds);
   } catch (problem) {
-    if (!isAlreadyThere(problem)) throw problem;
+    if (!isAlreadyExistsError(problem)) throw problem;
     await confirmStored(objects, segment, bounds);
   } finally {
     await file.close();

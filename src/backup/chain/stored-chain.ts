@@ -1,5 +1,5 @@
 import {
-  chainFolder,
+  changeLogDirectory,
   joinChain,
   nameOfSegment,
   parseSegmentName,
@@ -13,14 +13,14 @@ import {
 } from '../../../machines/backup/coverage-records.ts';
 import type { ChangeLog } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
-import { noKeyFits } from '../formats/format-errors.ts';
+import { snapshotKeyError } from '../formats/format-errors.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 import { type ChainStart, RunningHash } from './running-hash.ts';
 
 /** The directory for all change logs of a lineage, with a trailing slash. */
 export const lineageFolder = (lineage: string): string =>
-  `${chainFolder}/${encodeURIComponent(lineage)}/`;
+  `${changeLogDirectory}/${encodeURIComponent(lineage)}/`;
 
 const folderOf = ({ lineage, snapshotId }: Pick<ChainStart, 'lineage' | 'snapshotId'>): string =>
   `${lineageFolder(lineage)}${snapshotId}/`;
@@ -69,7 +69,9 @@ export function chainOf(
 ): StoredChain {
   const key = keys.find((one) => one.id === encryptionKeyId) ?? null;
   if (key === null && encryptionKeyId !== null) {
-    throw noKeyFits(`Snapshot ${id} is encrypted with the key ${encryptionKeyId}, not given here.`);
+    throw snapshotKeyError(
+      `Snapshot ${id} is encrypted with the key ${encryptionKeyId}, not given here.`,
+    );
   }
   const start = { lineage, snapshotId: id, revision };
   const folder = folderOf(start);

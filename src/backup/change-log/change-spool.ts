@@ -6,7 +6,7 @@ import type { SegmentFiles } from './segment-files.ts';
 /** The spool's size limit, enough for a few hours of a busy cluster. */
 const mostBytes = 1024 ** 3;
 /** S19: the spool usually shares its disk with etcd, which exits when that disk is full. */
-const mostBytesOnLowDisk = 32 * 1024 ** 2;
+const maxSpoolBytesOnLowDisk = 32 * 1024 ** 2;
 
 /**
  * Completed segments on the local disk that are waiting for upload. They are temporary: after a
@@ -42,7 +42,7 @@ export class ChangeSpool {
   }
 
   get isFull(): boolean {
-    const limit = this.files.isDiskLow?.() ? mostBytesOnLowDisk : mostBytes;
+    const limit = this.files.isDiskLow?.() ? maxSpoolBytesOnLowDisk : mostBytes;
     return this.#segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= limit;
   }
 

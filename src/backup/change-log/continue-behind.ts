@@ -33,7 +33,7 @@ interface Continuing extends Cluster {
  * Finds the snapshot whose change log this node can continue after a takeover. `atMs` is when the
  * snapshot was taken, on this node's monotonic clock. Returns null if a new snapshot is needed.
  */
-export async function continueBehind(
+export async function findLogToContinue(
   past: Past,
   now: Parameters<typeof newestToContinue>[1],
   { snapshots, clock, ...cluster }: Continuing,

@@ -1,7 +1,7 @@
 import type { ChainPoint } from '../../../machines/backup/chain.ts';
 import type { CoverageRecord } from '../../../machines/backup/coverage-records.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { keepLooking } from '../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../clock/keep-looking.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { ChangeFollower } from './change-follower.ts';
 import type { LogStart } from './log-start.ts';
@@ -57,7 +57,7 @@ export class CoverageWatch {
       if (isRecorded || isRetry) records.startFlush(signal);
       return readEveryMs;
     };
-    return keepLooking(check, clock, signal);
+    return pollUntilAborted(check, clock, signal);
   }
 
   /** Writes a last idle record, if there is quorum and every revision is stored. */

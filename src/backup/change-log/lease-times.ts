@@ -4,7 +4,7 @@ import { inParallel } from '../catalogue/in-parallel.ts';
 
 const atMost = 16;
 /** Evicting a lease is harmless: it is queried again. */
-const mostRemembered = 100_000;
+const maxRememberedLeases = 100_000;
 
 /**
  * Queries the TTL of each lease when its ID first appears, because watch events do not include it.
@@ -47,6 +47,6 @@ export class LeaseTimes {
   #remember(id: string): void {
     this.#seen.add(id);
     const [oldest] = this.#seen;
-    if (this.#seen.size > mostRemembered && oldest !== undefined) this.#seen.delete(oldest);
+    if (this.#seen.size > maxRememberedLeases && oldest !== undefined) this.#seen.delete(oldest);
   }
 }

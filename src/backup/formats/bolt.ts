@@ -7,11 +7,11 @@ const version = 2;
 const metaBytes = 64;
 const pageSizes: readonly number[] = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
 
-/** The number of bytes at the start of a file that `beginsAsBolt` needs. */
+/** The number of bytes at the start of a file that `hasBoltHeader` needs. */
 export const boltStartBytes = 28;
 
 /** Tells whether a file that begins with these bytes can be a bbolt database. */
-export function beginsAsBolt(start: Uint8Array): boolean {
+export function hasBoltHeader(start: Uint8Array): boolean {
   if (start.length < boltStartBytes) return false;
   const view = new DataView(start.buffer, start.byteOffset + pageHeaderBytes);
   const pageSize = view.getUint32(8, true);
@@ -28,7 +28,7 @@ export function beginsAsBolt(start: Uint8Array): boolean {
  */
 export async function boltBytes(file: FileHandle): Promise<number | null> {
   const first = await pageStart(file, 0);
-  if (!beginsAsBolt(first)) return null;
+  if (!hasBoltHeader(first)) return null;
   const pageSize = first.readUInt32LE(pageHeaderBytes + 8);
   const metas = [first, await pageStart(file, pageSize)].map(readMeta);
   const sound = metas.filter((meta) => meta !== null);
@@ -43,7 +43,7 @@ interface Meta {
 }
 
 function readMeta(start: Buffer): Meta | null {
-  if (start.length < pageHeaderBytes + metaBytes || !beginsAsBolt(start)) return null;
+  if (start.length < pageHeaderBytes + metaBytes || !hasBoltHeader(start)) return null;
   const meta = start.subarray(pageHeaderBytes);
   if (meta.readBigUInt64LE(56) !== fnv1a(meta.subarray(0, 56))) return null;
   return { pages: meta.readBigUInt64LE(40), transaction: meta.readBigUInt64LE(48) };

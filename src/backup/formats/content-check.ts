@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { beginsAsBolt, boltStartBytes } from './bolt.ts';
+import { boltStartBytes, hasBoltHeader } from './bolt.ts';
 import { corrupt, empty } from './format-errors.ts';
 
 /**
@@ -70,7 +70,7 @@ export class ContentCheck {
   #addStart(chunk: Uint8Array): void {
     const missing = boltStartBytes - this.#start.length;
     this.#start = Buffer.concat([this.#start, chunk.subarray(0, missing)]);
-    if (this.#start.length < boltStartBytes || beginsAsBolt(this.#start)) return;
+    if (this.#start.length < boltStartBytes || hasBoltHeader(this.#start)) return;
     throw corrupt('its content does not begin as a database of etcd');
   }
 }

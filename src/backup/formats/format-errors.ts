@@ -9,7 +9,7 @@ export function corrupt(what: string, cause?: unknown): E2dError {
   });
 }
 
-export function noKeyFits(message: string): E2dError {
+export function snapshotKeyError(message: string): E2dError {
   return new E2dError(message, {
     code: 'E2D_SNAPSHOT_KEY',
     remedy:

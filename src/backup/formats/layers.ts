@@ -1,6 +1,6 @@
 import { ChunkReader, type TrailingBytes } from './chunk-reader.ts';
 import { decrypt, encryptionMagic, longestOverhead } from './encryption.ts';
-import { corrupt, empty, noKeyFits } from './format-errors.ts';
+import { corrupt, empty, snapshotKeyError } from './format-errors.ts';
 import { type GunzipOptions, gunzip, gzipMagic } from './gunzip.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
@@ -62,7 +62,7 @@ function pickKey(
   { keys, expectedKeyId, fits }: LayersOptions,
   preview: (key: SnapshotKey) => Uint8Array,
 ): SnapshotKey {
-  if (keys.length === 0) throw noKeyFits('The snapshot is encrypted, and no key was given.');
+  if (keys.length === 0) throw snapshotKeyError('The snapshot is encrypted, and no key was given.');
   const fitting = keys.find((key) => fits(preview(key)));
   if (fitting !== undefined) return fitting;
   const names = keys.map(({ id }) => id).join(', ');
@@ -70,7 +70,7 @@ function pickKey(
     throw corrupt(`its first bytes cannot be read with the key ${expectedKeyId} it is meant for`);
   }
   const meant = typeof expectedKeyId === 'string' ? ` with the key ${expectedKeyId}` : '';
-  throw noKeyFits(
+  throw snapshotKeyError(
     `The snapshot is encrypted${meant}, which no key that was given opens (${names}), or its ` +
       'first bytes are damaged.',
   );

@@ -1,4 +1,4 @@
-import { beginsAsBolt, boltBytes } from './bolt.ts';
+import { boltBytes, hasBoltHeader } from './bolt.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { ContentCheck, type ContentSummary } from './content-check.ts';
 import { corrupt } from './format-errors.ts';
@@ -80,7 +80,11 @@ async function unpackInto(
   unpacking: Unpacking,
 ): Promise<UnpackedSnapshot> {
   const { passed, hashed, expected, onProgress } = unpacking;
-  const layers = new Layers({ ...unpacking, fits: beginsAsBolt, isHashed: expected !== undefined });
+  const layers = new Layers({
+    ...unpacking,
+    fits: hasBoltHeader,
+    isHashed: expected !== undefined,
+  });
   const check = new ContentCheck();
   for await (const chunk of layers.open(reader)) {
     check.add(chunk);

@@ -19,7 +19,7 @@ type OwnPoint = Sighting & Pick<RestorePoint, 'snapshotId'>;
 
 type Point = Omit<RestorePoint, 'coveredMs'> & Partial<RestorePoint>;
 
-const mostSightings = 4_096;
+const maxSightings = 4_096;
 /** After a takeover, a node needs a moment to learn what its predecessor has stored. */
 const takeoverMs = 5_000;
 const usualUploadMs = 10_000;
@@ -144,7 +144,7 @@ export class BackupHealth {
       return;
     }
     this.#sightings.push({ revision, atMs: this.#clock.nowMs() });
-    if (this.#sightings.length <= mostSightings || last === undefined) return;
+    if (this.#sightings.length <= maxSightings || last === undefined) return;
     const restorable = this.#newestPoint(context)?.revision ?? 0;
     // Merging the newest two can only make a write seem older.
     if ((this.#sightings[1]?.revision ?? 0) <= restorable) this.#sightings.shift();

@@ -7,10 +7,10 @@ type Step = Pick<DriverEntry, 'event' | 'snapshot'>;
  * Logs when a shutdown waits for a final snapshot, and the outcome of the final snapshot or
  * changes.
  */
-export function lastSnapshotNews(): (step: Step) => readonly News[] {
+export function finalSnapshotLogEvents(): (step: Step) => readonly News[] {
   let wasTaking = false;
   return ({ event, snapshot }) => {
-    const changes = lastChangesNews({ event, snapshot });
+    const changes = finalChangesLogEvent({ event, snapshot });
     if (changes !== null) return [changes];
     const isTaking = snapshot.matches({ stopping: 'backingUp' });
     const isOver = wasTaking && !isTaking;
@@ -33,7 +33,7 @@ export function lastSnapshotNews(): (step: Step) => readonly News[] {
   };
 }
 
-function lastChangesNews({ event, snapshot }: Step): News | null {
+function finalChangesLogEvent({ event, snapshot }: Step): News | null {
   const { stored, fault } = snapshot.context.changes ?? {};
   if (event.type === 'xstate.done.actor.storeLastChanges' && stored !== undefined) {
     const sentence = `the store has the changes up to revision ${stored.revision}: this node stops now`;

@@ -9,13 +9,13 @@ import type { NodeContext } from '../../../machines/context.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type {
   BackupHealthReport,
-  ProofReport,
+  RestoreTestReport,
   SnapshotReport,
 } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
 import type { StoringReport } from '../change-log/change-keeper.ts';
-import { failedProof } from '../snapshots/proof-status.ts';
+import { failedRestoreTestWarning } from '../snapshots/proof-status.ts';
 
 type AgeClock = Pick<Clock, 'nowMs' | 'wallTime'>;
 
@@ -109,7 +109,7 @@ function followedFrom({ changes }: NodeContext): string | null {
   return takenAtMs === null ? null : utcSeconds(takenAtMs);
 }
 
-function proofReport({ proof }: SnapshotFacts, clock: AgeClock): ProofReport | null {
+function proofReport({ proof }: SnapshotFacts, clock: AgeClock): RestoreTestReport | null {
   if (proof === null) return null;
   const { snapshotId, outcome, sentence, provenAt, rtoMs } = proof;
   const ageMs = Math.max(0, clock.wallTime().getTime() - Date.parse(provenAt));
@@ -129,7 +129,7 @@ export function snapshotWarnings(report: SnapshotReport | null): readonly string
     warnings.push(`${times} failed; the cluster goes on without (rule S19): ${fault ?? 'unknown'}`);
   }
   if (behind !== null) warnings.push(behind);
-  const failed = failedProof(proof);
+  const failed = failedRestoreTestWarning(proof);
   if (failed !== null) warnings.push(failed);
   if (report.proofOverdue && proof !== null && verifyIntervalMs !== null) {
     warnings.push(
@@ -169,10 +169,10 @@ export function changesWarning(context: NodeContext): string | null {
   const ended = whyChangeLogEnded(context);
   if (ended !== null) return endedWarning(ended);
   const usersChanged = context.changes?.followed?.usersChanged === true;
-  return usersChanged ? endedWarning('users or roles have changed') : olderMatesWarning(context);
+  return usersChanged ? endedWarning('users or roles have changed') : olderPeersWarning(context);
 }
 
-export function olderMatesWarning(context: NodeContext): string | null {
+export function olderPeersWarning(context: NodeContext): string | null {
   const older = peersWithoutChangeLog(context);
   if (older.length === 0 || context.settings.snapshots?.backupDelayMs === undefined) return null;
   return `snapshots are taken in place of changes: the e2d of ${older.join(', ')} is too old to restore those`;

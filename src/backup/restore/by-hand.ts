@@ -12,33 +12,33 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
-import { ensureDataDir, refuseOthersFolder } from '../../etcd/data-dir/ensure-data-dir.ts';
+import { ensureDataDir, refuseForeignDirectory } from '../../etcd/data-dir/ensure-data-dir.ts';
 import { readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.ts';
-import { surveyDataDir } from '../../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../etcd/data-dir/own-data.ts';
 import { acquireStateLock } from '../../etcd/data-dir/state-lock.ts';
 import { adoptEtcd } from '../../etcd/process/adopt.ts';
 import {
   factsOf,
-  type HandSource,
+  fetchRestoreSource,
+  type ManualRestoreSource,
+  type RestoreProgressCallbacks,
   recordedMembers,
-  roomFor,
-  type TakingProgress,
-  takeIn,
+  restoreSpaceBytes,
 } from './hand-source.ts';
 import {
-  type Mate,
-  matesAmong,
-  matesLeftOut,
-  membersNow,
+  type ClusterPeer,
+  fetchCurrentMembers,
   membersOf,
+  peersIfMember,
+  peersLeftOut,
   refuseWhileServing,
 } from './living-mates.ts';
 import { snapshotTool } from './offline/snapshot-tool.ts';
-import { handPlan, type NamedMember, raisedByHand } from './plan-by-hand.ts';
-import { type HandRestoreReceipt, type SnapshotFacts, writeReceipt } from './receipt.ts';
+import { handPlan, type NamedMember, withManualRevisionBump } from './plan-by-hand.ts';
+import { type ManualRestoreReceipt, type SnapshotFacts, writeReceipt } from './receipt.ts';
 import { RestoreStaging } from './staging.ts';
 
-export interface HandRestoreParts {
+export interface ManualRestoreParts {
   readonly config: NodeConfig;
   readonly binaries: EtcdBinaries;
   readonly clock: Clock;
@@ -69,12 +69,12 @@ export interface Fetched {
  * e2d can run, and refuses if an etcd is using the data dir. Unused downloads are removed
  * afterwards.
  */
-export async function restoringByHand<T>(
-  parts: HandRestoreParts,
-  work: (restore: HandRestore) => Promise<T>,
+export async function withManualRestore<T>(
+  parts: ManualRestoreParts,
+  work: (restore: ManualRestore) => Promise<T>,
 ): Promise<T> {
   const { dataDir, stateDir } = parts.config;
-  await refuseOthersFolder('data', dataDir);
+  await refuseForeignDirectory('data', dataDir);
   await ensureDataDir(dataDir);
   const lock = await acquireStateLock(stateDir);
   try {
@@ -89,11 +89,11 @@ export async function restoringByHand<T>(
   }
 }
 
-async function openRestore(parts: HandRestoreParts): Promise<HandRestore> {
+async function openRestore(parts: ManualRestoreParts): Promise<ManualRestore> {
   const { dataDir, stateDir } = parts.config;
   const identity = await readIdentity(stateDir);
   await refuseWhileEtcdRuns(parts.config, identity?.name ?? '');
-  const { data } = await surveyDataDir(dataDir);
+  const { data } = await inspectDataDir(dataDir);
   if (data.kind === 'unreadable' && !(await isThere(join(dataDir, 'member')))) {
     throw new E2dError(`Nothing is restored into ${dataDir}: ${data.problem}.`, {
       code: 'E2D_RESTORE_FAILED',
@@ -105,9 +105,9 @@ async function openRestore(parts: HandRestoreParts): Promise<HandRestore> {
   const end = data.kind === 'readable' ? await readDataEnd(member).catch(() => null) : null;
   const revision = end?.revision ?? null;
   const members = await membersOf(join(member, 'snap', 'db'));
-  const mates = matesAmong(await membersNow(members, parts), { ...parts, identity });
+  const mates = peersIfMember(await fetchCurrentMembers(members, parts), { ...parts, identity });
   await refuseWhileServing(mates, parts);
-  return new HandRestore(parts, { data, identity, revision }, mates);
+  return new ManualRestore(parts, { data, identity, revision }, mates);
 }
 
 async function refuseWhileEtcdRuns({ dataDir, stateDir }: NodeConfig, name: string): Promise<void> {
@@ -121,15 +121,15 @@ async function refuseWhileEtcdRuns({ dataDir, stateDir }: NodeConfig, name: stri
   });
 }
 
-export class HandRestore {
+export class ManualRestore {
   readonly present: PresentState;
-  readonly #parts: HandRestoreParts;
+  readonly #parts: ManualRestoreParts;
   readonly #staging: RestoreStaging;
   /** The members of this node's clusters, according to its data and to the snapshot. */
-  #mates: readonly Mate[];
+  #mates: readonly ClusterPeer[];
   #isPinned = false;
 
-  constructor(parts: HandRestoreParts, present: PresentState, mates: readonly Mate[]) {
+  constructor(parts: ManualRestoreParts, present: PresentState, mates: readonly ClusterPeer[]) {
     this.#parts = parts;
     this.present = present;
     this.#mates = mates;
@@ -142,17 +142,17 @@ export class HandRestore {
   }
 
   /** Downloads, unpacks and opens the snapshot, without changing the node. */
-  async fetch(given: HandSource, progress: TakingProgress): Promise<Fetched> {
+  async fetch(given: ManualRestoreSource, progress: RestoreProgressCallbacks): Promise<Fetched> {
     const { signal, binaries } = this.#parts;
     await this.#discard();
-    await this.#staging.requireRoom(await roomFor(given));
+    await this.#staging.requireRoom(await restoreSpaceBytes(given));
     const to = join(this.#staging.folder, 'fetched');
     const request = { to, workDir: this.#staging.folder, binaries, signal, ...progress };
-    const { source, sha256, ...changes } = await takeIn(given, request);
+    const { source, sha256, ...changes } = await fetchRestoreSource(given, request);
     const { identity } = this.present;
     const members = recordedMembers(source) ?? (await membersOf(to));
-    const now = await membersNow(members, this.#parts);
-    this.#mates = [...this.#mates, ...matesAmong(now, { ...this.#parts, identity })];
+    const now = await fetchCurrentMembers(members, this.#parts);
+    this.#mates = [...this.#mates, ...peersIfMember(now, { ...this.#parts, identity })];
     await refuseWhileServing(this.#mates, this.#parts);
     const tool = snapshotTool(binaries);
     const status = await tool.status(to, { signal });
@@ -172,7 +172,7 @@ export class HandRestore {
    */
   leftOut(members: readonly NamedMember[]): readonly string[] {
     const { identity } = this.present;
-    return matesLeftOut(this.#mates, members, { ...this.#parts, identity });
+    return peersLeftOut(this.#mates, members, { ...this.#parts, identity });
   }
 
   /** Returns the revisions after the snapshot that the local data is known to have, or null. */
@@ -190,7 +190,7 @@ export class HandRestore {
   async carryOut(
     { pinned, from, facts, entries, warnings }: Fetched,
     as: { readonly token: string; readonly name: string; readonly members: readonly NamedMember[] },
-  ): Promise<{ readonly receipt: HandRestoreReceipt; readonly path: string }> {
+  ): Promise<{ readonly receipt: ManualRestoreReceipt; readonly path: string }> {
     const { config, clock, signal, binaries } = this.#parts;
     // Check again, because the operator may have taken hours to confirm.
     await refuseWhileServing(this.#mates, this.#parts);
@@ -199,11 +199,11 @@ export class HandRestore {
     const { token, name, members } = as;
     const { data, identity, revision: ownRevision } = this.present;
     const request = { token, members, snapshot: this.#givingUp(pinned) };
-    const snapshot = raisedByHand(request, { ownRevision, entries });
+    const snapshot = withManualRevisionBump(request, { ownRevision, entries });
     const plan = handPlan({ ...request, snapshot });
     const now = () => utcSeconds(clock.wallTime().getTime());
     const owner = data.kind === 'readable' ? data.member : null;
-    const begun: HandRestoreReceipt = {
+    const begun: ManualRestoreReceipt = {
       version: 1,
       kind: 'byHand',
       writtenAt: now(),

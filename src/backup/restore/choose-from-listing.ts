@@ -6,7 +6,7 @@ import type {
   RestorePoint,
   RestoreRequest,
 } from '../../../machines/backup/planner/types.ts';
-import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { findEntry } from '../catalogue/find.ts';
@@ -21,7 +21,7 @@ import {
   requirePlan,
 } from '../snapshots/follow-plan.ts';
 import { type Chosen, refuseUnconfirmed } from '../snapshots/read-store.ts';
-import type { Mate } from './living-mates.ts';
+import type { ClusterPeer } from './living-mates.ts';
 import type { RepeatedFailure } from './repeated-failure.ts';
 
 type Choice = ChosenSnapshot['choice'];
@@ -41,15 +41,15 @@ export interface ChoosingParts extends ListingParts {
   /** The latest revision in this node's data; 0 if there is none, or it cannot be read. */
   readonly ownRevision: number;
   /** Reads the members from the database of a snapshot that has no record. */
-  readonly membersIn: (admitted: Choice) => Promise<readonly Mate[]>;
+  readonly membersIn: (admitted: Choice) => Promise<readonly ClusterPeer[]>;
   /** S2: rejects with `E2D_DATA_AT_STAKE` while one of these members still answers. */
-  readonly refuseWhileAnswering: (members: readonly Mate[]) => Promise<void>;
+  readonly refuseWhileAnswering: (members: readonly ClusterPeer[]) => Promise<void>;
   readonly failure: RepeatedFailure;
 }
 
 /** S4: pins what an operator's request names or, without one, the cluster's latest revision. */
 export async function chooseFromListing(
-  order: RestoreOrder | null,
+  order: OperatorRestoreRequest | null,
   parts: ChoosingParts,
 ): Promise<ChosenSnapshot> {
   const { backup } = parts;
@@ -60,7 +60,9 @@ export async function chooseFromListing(
   try {
     return await followPlan(backup, { request, seeker, optionFor: commandFor }, async (plan) => {
       tried = plan;
-      const admitted = await (order === null ? admitUnasked(plan, parts) : parts.admit(plan));
+      const admitted = await (order === null
+        ? admitAutomaticRestore(plan, parts)
+        : parts.admit(plan));
       const { entries } = backup.listing;
       const seen = [...revisionsOf(entries), parts.ownRevision, seeker.lastSeen?.revision ?? 0];
       const choice = {
@@ -86,7 +88,10 @@ export async function chooseFromListing(
 const commandFor = (point: RestorePoint) => `"e2d restore ${nameOfPoint(point)}"`;
 
 /** Adds the checks that a restore needs when no operator has asked for it. */
-async function admitUnasked(plan: RestorePlan, parts: ChoosingParts): Promise<ChosenSnapshot> {
+async function admitAutomaticRestore(
+  plan: RestorePlan,
+  parts: ChoosingParts,
+): Promise<ChosenSnapshot> {
   const { entry, skipped } = plan;
   const { backup, foundFit, newestSeen, refuseWhileAnswering } = parts;
   if (entry.kind === 'e2d') {
@@ -111,7 +116,7 @@ async function admitUnasked(plan: RestorePlan, parts: ChoosingParts): Promise<Ch
  * newest snapshot is unusable now but was intact when this node last saw it, returns that ID
  * instead.
  */
-export async function findFit(parts: ListingParts): Promise<string | null> {
+export async function findUsableSnapshot(parts: ListingParts): Promise<string | null> {
   const { backup, newestSeen, admit } = parts;
   const seeker = { ...parts.seeker, mayFallBack: true };
   const { obstructed } = candidatesOf(backup.listing, backup.requester(seeker));

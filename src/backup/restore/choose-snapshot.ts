@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { jumpsBeyond } from '../../../machines/backup/past.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { ownDataId } from '../../../machines/backup/snapshot-id.ts';
-import type { BootstrapPlan, RestoreOrder } from '../../../machines/facts.ts';
+import type { BootstrapPlan, OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
@@ -16,11 +16,11 @@ import { BackupReader, type Seeker } from '../snapshots/backup-reader.ts';
 import { followPlan } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import type { Chosen } from '../snapshots/read-store.ts';
-import { chooseFromListing, findFit, queryForPinned } from './choose-from-listing.ts';
+import { chooseFromListing, findUsableSnapshot, queryForPinned } from './choose-from-listing.ts';
 import { type FetchingParts, fetchInto } from './fetch-into-staging.ts';
 import { refuseWhileMembersAnswer } from './living-mates.ts';
 import type { RestoreStaging } from './staging.ts';
-import { blamingOnlySteadyFaults } from './steady-fault.ts';
+import { retryOnCorruptDownload } from './steady-fault.ts';
 
 export interface ChoosingParts {
   readonly dataDir: string;
@@ -41,7 +41,7 @@ export interface ChoosingParts {
  * restore request, downloads only the snapshot that the operator named. Nothing else changes.
  */
 export async function chooseFromStore(
-  order: RestoreOrder | null,
+  order: OperatorRestoreRequest | null,
   parts: ChoosingParts,
 ): Promise<ChosenSnapshot> {
   const { dataDir, staging, snapshots, signal } = parts;
@@ -58,12 +58,12 @@ export async function chooseFromStore(
   });
 }
 
-/** Prefetches the snapshot that another node is likely to choose. See `findFit`. */
+/** Prefetches the snapshot that another node is likely to choose. See `findUsableSnapshot`. */
 export async function fetchAhead(
   parts: FetchingParts & Pick<ChoosingParts, 'seeker' | 'newestSeen'>,
 ): Promise<string | null> {
   const backup = await BackupReader.open(parts.snapshots, parts);
-  return findFit({ ...parts, backup, admit: (plan) => admit(plan, backup, parts) });
+  return findUsableSnapshot({ ...parts, backup, admit: (plan) => admit(plan, backup, parts) });
 }
 
 function admit(
@@ -77,7 +77,7 @@ function admit(
     const choice = await staging.admit({ id: plan.entry.id, sha256 }, { signal });
     return { choice, passedOver: warnings };
   };
-  return blamingOnlySteadyFaults(fetchAndOpen, { signal });
+  return retryOnCorruptDownload(fetchAndOpen, { signal });
 }
 
 /** S15: makes a snapshot of this node's own data, from which the cluster is rebuilt. */

@@ -23,7 +23,7 @@ export async function confirmLoss(
 ): Promise<null> {
   for (let look = 1; look <= looks; look += 1) {
     if (look > 1) await pause(pauseMs, resources.clock, signal);
-    const quorum = await quorumSeen(resources, request, signal);
+    const quorum = await probeLocalQuorum(resources, request, signal);
     if (quorum === 'lost') return null;
     if (quorum === 'held') {
       throw new E2dError('The cluster has quorum again, and nothing is rebuilt.', {
@@ -40,7 +40,7 @@ export async function confirmLoss(
   );
 }
 
-async function quorumSeen(
+async function probeLocalQuorum(
   { own, host }: Asked,
   { pid, hasServed }: Request,
   signal: AbortSignal,

@@ -28,13 +28,13 @@ export function contentBytesOf(entry: SnapshotEntry): number {
 /** Returns the disk space for a snapshot's content and the database that is made from it. */
 export function restoreBytes(entry: SnapshotEntry, { withChanges = false } = {}): number {
   const contentBytes = contentBytesOf(entry);
-  return withChanges ? roomForChanges(contentBytes) : 2 * contentBytes;
+  return withChanges ? replaySpaceBytes(contentBytes) : 2 * contentBytes;
 }
 
 /** etcd preallocates its WAL, which also holds a portion of the changes. */
 const logBytes = 256 * 2 ** 20;
 
 /** Returns the disk space needed to replay changes onto a snapshot of this size. */
-export function roomForChanges(contentBytes: number): number {
+export function replaySpaceBytes(contentBytes: number): number {
   return 2 * contentBytes + logBytes;
 }

@@ -3,10 +3,10 @@ import { endOf } from '../../clock/end-of.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { checkOrder, writeOrder } from '../../etcd/membership/restore-order.ts';
 import type { Effects } from '../../runtime/driver.ts';
-import { type NodeResources, trackUnderWay } from '../../runtime/resources.ts';
+import { type NodeResources, trackPendingWork } from '../../runtime/resources.ts';
 import { takeOver } from '../../shutdown/take-over.ts';
 import { confirmAbsence, confirmLoss } from './confirm-loss.ts';
-import { chooseAsOfNow, refuseLaterWrites } from './later-writes.ts';
+import { chooseRebuildSource, refuseLaterWrites } from './later-writes.ts';
 import { takeDataBack } from './way-back.ts';
 
 export function restoreEffects(resources: NodeResources) {
@@ -14,7 +14,7 @@ export function restoreEffects(resources: NodeResources) {
   return {
     chooseSnapshot: (request, signal) =>
       request.order?.kind === 'rebuild'
-        ? chooseAsOfNow(host, request, signal)
+        ? chooseRebuildSource(host, request, signal)
         : host.chooseSnapshot(request, signal),
     fetchAhead: async ({ lineages }, signal) => ({ fit: await host.fetchAhead(lineages, signal) }),
     stageSnapshot: async ({ plan }, signal) => {
@@ -41,7 +41,7 @@ export function restoreEffects(resources: NodeResources) {
       if (plan.snapshot?.isRebuild) refuseLaterWrites(await host.surveyData(), plan.snapshot);
       return host.installSnapshot(plan);
     },
-    takeDataBack: () => trackUnderWay(resources, takeDataBack(host)),
+    takeDataBack: () => trackPendingWork(resources, takeDataBack(host)),
   } satisfies Partial<Effects>;
 }
 

@@ -10,15 +10,15 @@ import { unpackSnapshot } from '../formats/unpack-snapshot.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';
 import { followPlan, type Query } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { contentBytesOf, roomForChanges } from './disk-room.ts';
+import { contentBytesOf, replaySpaceBytes } from './disk-room.ts';
 import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
-import type { Mate } from './living-mates.ts';
+import type { ClusterPeer } from './living-mates.ts';
 import type { SnapshotStatus } from './offline/snapshot-tool.ts';
 import type { SnapshotFacts } from './receipt.ts';
 import { refuseNewer } from './refuse-newer.ts';
 
 /** Where the data comes from: the backup store, or a file. */
-export type HandSource =
+export type ManualRestoreSource =
   | {
       readonly kind: 'store';
       readonly snapshots: OpenSnapshots;
@@ -29,32 +29,35 @@ export type HandSource =
   /** A file in any format: plain, gzip, encrypted, or the original e2d's. */
   | { readonly kind: 'file'; readonly path: string; readonly keys: readonly SnapshotKey[] };
 
-export interface TakingProgress {
+export interface RestoreProgressCallbacks {
   readonly onProgress: (storedBytes: number) => void;
   readonly onReplay: (revision: number) => void;
 }
 
-interface Taking extends TakingProgress, Pick<PlanFetch, 'to' | 'workDir' | 'signal'> {
+interface Taking extends RestoreProgressCallbacks, Pick<PlanFetch, 'to' | 'workDir' | 'signal'> {
   readonly binaries: EtcdBinaries;
 }
 
 interface Taken {
   /** The source, with the plan that was carried out. */
-  readonly source: HandSource;
+  readonly source: ManualRestoreSource;
   readonly sha256: string;
   readonly changesUpTo: SeenSpan | null;
   readonly warnings: readonly string[];
 }
 
 /** Returns the disk space that a restore from a source needs. */
-export async function roomFor(source: HandSource): Promise<number> {
+export async function restoreSpaceBytes(source: ManualRestoreSource): Promise<number> {
   if (source.kind === 'file') return 2 * (await bytesOf(source.path));
   const bytes = contentBytesOf(source.plan.entry);
-  return source.plan.legs.length === 0 ? 2 * bytes : roomForChanges(bytes);
+  return source.plan.legs.length === 0 ? 2 * bytes : replaySpaceBytes(bytes);
 }
 
 /** Writes the database of a source to a file, and checks it. */
-export async function takeIn(source: HandSource, request: Taking): Promise<Taken> {
+export async function fetchRestoreSource(
+  source: ManualRestoreSource,
+  request: Taking,
+): Promise<Taken> {
   const scratch = { ...request, isScratch: true };
   if (source.kind === 'file') {
     // The original e2d overwrote longer snapshots with shorter ones without truncating the file.
@@ -91,13 +94,13 @@ function unreadable(path: string, cause: unknown): never {
 }
 
 /** Returns the members listed in the snapshot's record, or null if it has no record. */
-export function recordedMembers(source: HandSource): readonly Mate[] | null {
+export function recordedMembers(source: ManualRestoreSource): readonly ClusterPeer[] | null {
   const entry = source.kind === 'store' ? source.plan.entry : null;
   return entry?.kind === 'e2d' ? entry.record.members : null;
 }
 
 export function factsOf(
-  source: HandSource,
+  source: ManualRestoreSource,
   { id, sha256, revision }: PinnedSnapshot,
   { keys: rows, sizeBytes }: SnapshotStatus,
 ): SnapshotFacts {

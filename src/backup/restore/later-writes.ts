@@ -7,7 +7,7 @@ import type { ChoiceRequest, ChosenSnapshot, Host } from '../../runtime/host.ts'
  * S15: chooses the data for a rebuild, and records where the local WAL ended beforehand. The
  * operator has not agreed to discard any later write.
  */
-export async function chooseAsOfNow(
+export async function chooseRebuildSource(
   host: Host,
   request: ChoiceRequest,
   signal: AbortSignal,

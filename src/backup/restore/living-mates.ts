@@ -1,17 +1,17 @@
 import type { Identity, Member, MemberId, MemberStatus } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
-import { isBeside, isListedAt, quorumOf } from '../../../machines/quorum.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
+import { isListedAt, isNodeOfMember, quorumOf } from '../../../machines/quorum.ts';
 import { endpointTls } from '../../certificates/tls.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { isDistrust, isForUsers, toEtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { isCertificateError, isEtcdAuthError, toEtcdFault } from '../../etcd/client/etcd-fault.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
 import { clientUrlAt, hostOf } from '../../runtime/host-of.ts';
 
-export type Mate = Omit<Member, 'learner'>;
+export type ClusterPeer = Omit<Member, 'learner'>;
 
 export interface Here {
   readonly config: Pick<NodeConfig, 'urls' | 'tls'>;
@@ -22,20 +22,20 @@ export interface Here {
  * Reads the member list from a member's database. Returns an empty list if the database is
  * unreadable, which may be the reason for the restore.
  */
-export async function membersOf(database: string): Promise<readonly Mate[]> {
+export async function membersOf(database: string): Promise<readonly ClusterPeer[]> {
   return readDatabaseMembers(database).catch(() => []);
 }
 
 /** Returns the members if this node's address is among them, and an empty list otherwise. */
-export function matesAmong(members: readonly Mate[], here: Here): readonly Mate[] {
+export function peersIfMember(members: readonly ClusterPeer[], here: Here): readonly ClusterPeer[] {
   const isOurs = members.some((one) => isHere(one, here));
   return isOurs ? withClientUrls(members, here.config.urls.clientAdvertise) : [];
 }
 
-function isHere(member: Mate, { config: { urls }, identity }: Here): boolean {
+function isHere(member: ClusterPeer, { config: { urls }, identity }: Here): boolean {
   const clientUrl = urls.clientAdvertise;
   const known = [urls.peerAdvertise, identity?.peerUrl ?? urls.peerAdvertise];
-  return known.some((peerUrl) => isBeside({ peerUrl, clientUrl }, member));
+  return known.some((peerUrl) => isNodeOfMember({ peerUrl, clientUrl }, member));
 }
 
 /**
@@ -43,12 +43,13 @@ function isHere(member: Mate, { config: { urls }, identity }: Here): boolean {
  * second cluster. Members that are restored too cannot, because too few of their old cluster
  * remain.
  */
-export function matesLeftOut(
-  mates: readonly Mate[],
+export function peersLeftOut(
+  mates: readonly ClusterPeer[],
   restored: readonly { readonly peerUrl: string }[],
   here: Here,
 ): readonly string[] {
-  const isRestored = (mate: Mate) => restored.some(({ peerUrl }) => isListedAt(mate, peerUrl));
+  const isRestored = (mate: ClusterPeer) =>
+    restored.some(({ peerUrl }) => isListedAt(mate, peerUrl));
   const leftOut = mates.filter((mate) => !isHere(mate, here) && !isRestored(mate));
   return [...new Set(leftOut.map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`))];
 }
@@ -57,7 +58,10 @@ export function matesLeftOut(
  * Fills in missing client URLs, using this node's port. etcd does not record the client URLs of its
  * initial members.
  */
-export function withClientUrls(members: readonly Mate[], clientUrl: string): readonly Mate[] {
+export function withClientUrls(
+  members: readonly ClusterPeer[],
+  clientUrl: string,
+): readonly ClusterPeer[] {
   return members.map((one) => ({
     ...one,
     clientUrls:
@@ -72,7 +76,7 @@ interface Asking {
   readonly signal: AbortSignal;
 }
 
-interface MateAnswer {
+interface PeerStatusResponse {
   readonly name: string;
   readonly status: MemberStatus;
   readonly endpoint: EtcdEndpoint;
@@ -84,13 +88,13 @@ const bounds = { timeoutMs: 1_000 };
  * Requests each member's status at its client URLs. A promise rejects if there is no response, or
  * if a different member responds.
  */
-async function askMates<T>(
-  mates: readonly Mate[],
+async function queryPeerStatuses<T>(
+  mates: readonly ClusterPeer[],
   { config, signal }: Asking,
-  gather: (answers: readonly Promise<MateAnswer>[]) => Promise<T>,
+  gather: (answers: readonly Promise<PeerStatusResponse>[]) => Promise<T>,
 ): Promise<T> {
   const pool = createEndpointPool(await endpointTls(config.tls));
-  const ask = async ({ id, name }: Mate, url: string): Promise<MateAnswer> => {
+  const ask = async ({ id, name }: ClusterPeer, url: string): Promise<PeerStatusResponse> => {
     const endpoint = pool.at(url);
     const status = await endpoint.status({ ...bounds, signal });
     if (status.memberId === id) return { name, status, endpoint };
@@ -107,18 +111,20 @@ async function askMates<T>(
  * Returns the current member list from the first member that responds with its own ID, because
  * others may have joined since. Returns `members` if none responds.
  */
-export async function membersNow(
-  members: readonly Mate[],
+export async function fetchCurrentMembers(
+  members: readonly ClusterPeer[],
   asking: Asking & Pick<Here, 'config'>,
-): Promise<readonly Mate[]> {
+): Promise<readonly ClusterPeer[]> {
   if (members.length === 0) return members;
   const { config, signal } = asking;
-  const listOf = async (answer: Promise<MateAnswer>) => {
+  const listOf = async (answer: Promise<PeerStatusResponse>) => {
     const { endpoint } = await answer;
     return (await endpoint.memberList({ ...bounds, signal, linearizable: false })).members;
   };
-  return askMates(withClientUrls(members, config.urls.clientAdvertise), asking, (answers) =>
-    Promise.any(answers.map(listOf)).catch(() => members),
+  return queryPeerStatuses(
+    withClientUrls(members, config.urls.clientAdvertise),
+    asking,
+    (answers) => Promise.any(answers.map(listOf)).catch(() => members),
   );
 }
 
@@ -127,7 +133,7 @@ export async function membersNow(
  * says.
  */
 export async function refuseWhileMembersAnswer(
-  members: readonly Mate[],
+  members: readonly ClusterPeer[],
   { endpoints, clientUrl, signal }: AskingFrom,
 ): Promise<void> {
   const answers = await Promise.all(
@@ -167,7 +173,7 @@ async function mayAnswerAs(
     return (await endpoint.status({ signal, timeoutMs: 1_000 })).memberId === memberId;
   } catch (problem) {
     const fault = toEtcdFault(problem);
-    return isDistrust(fault) || isForUsers(fault);
+    return isCertificateError(fault) || isEtcdAuthError(fault);
   }
 }
 
@@ -176,16 +182,19 @@ async function mayAnswerAs(
  * Restoring one node alone would start a second cluster at an address where clients expect the
  * first.
  */
-export async function refuseWhileServing(mates: readonly Mate[], asking: Asking): Promise<void> {
+export async function refuseWhileServing(
+  mates: readonly ClusterPeer[],
+  asking: Asking,
+): Promise<void> {
   if (mates.length === 0) return;
-  const settled = await askMates(mates, asking, (answers) => Promise.allSettled(answers));
+  const settled = await queryPeerStatuses(mates, asking, (answers) => Promise.allSettled(answers));
   const answers = settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   const names = [...new Set(answers.map(({ name }) => name))].sort();
   const isMajority = names.length >= quorumOf(new Set(mates.map(({ id }) => id)).size);
   if (!isMajority && !answers.some(({ status }) => status.leaderId !== null)) return;
   const serve = names.length === 1 ? 'serves' : 'serve';
   throw new E2dError(
-    `Nothing was restored: ${inSeries(names)} ${serve} the cluster that this node is a member of, and it would become a second one (S2).`,
+    `Nothing was restored: ${joinWithAnd(names)} ${serve} the cluster that this node is a member of, and it would become a second one (S2).`,
     {
       code: 'E2D_DATA_AT_STAKE',
       remedy:

@@ -6,7 +6,7 @@ import type { BootstrapPlan, PinnedSnapshot, PlannedMember } from '../../../mach
 /** A future member, as given by the operator. */
 export type NamedMember = Pick<PlannedMember, 'name' | 'peerUrl'>;
 
-export interface HandPlanRequest {
+export interface ManualPlanRequest {
   /** A token that has never been used before. It must be the same on every restored node. */
   readonly token: string;
   readonly members: readonly NamedMember[];
@@ -19,7 +19,7 @@ export interface HandPlanRequest {
  * covers the snapshot, the members and the revision bump. Nodes that differ in any of these form
  * different clusters, and reject each other.
  */
-export function handPlan({ token, members, snapshot }: HandPlanRequest): BootstrapPlan {
+export function handPlan({ token, members, snapshot }: ManualPlanRequest): BootstrapPlan {
   const planned = [...members]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, peerUrl }) => ({ nodeId: nodeIdOf(token, name), name, peerUrl }));
@@ -30,7 +30,7 @@ export function handPlan({ token, members, snapshot }: HandPlanRequest): Bootstr
 }
 
 /** What a manual restore knows about the revisions that clients may have seen. */
-export interface SeenByHand {
+export interface ManualRestoreRevisions {
   /** The latest revision in this node's data, or null if there is no data or it is unknown. */
   readonly ownRevision: number | null;
   /** The snapshots in the backup store. Empty when restoring from a file. */
@@ -42,9 +42,9 @@ export interface SeenByHand {
  * at the same revision. The bump then ignores each member's local data, and any snapshots that the
  * first members have taken since.
  */
-export function raisedByHand(
-  { token, members, snapshot }: HandPlanRequest,
-  { ownRevision, entries }: SeenByHand,
+export function withManualRevisionBump(
+  { token, members, snapshot }: ManualPlanRequest,
+  { ownRevision, entries }: ManualRestoreRevisions,
 ): PinnedSnapshot {
   const isNew = (entry: SnapshotEntry) =>
     entry.kind === 'e2d' && entry.record.lineage.startsWith(`${token}-`);

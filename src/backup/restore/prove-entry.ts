@@ -4,7 +4,7 @@ import type { LiveHash } from '../../../machines/backup/chain.ts';
 import { defectOf, isOfNewerEtcd } from '../../../machines/backup/defects.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
-import type { ProofRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';
@@ -15,11 +15,11 @@ import { BrokenChain } from '../chain/broken-chain.ts';
 import { BackupReader } from '../snapshots/backup-reader.ts';
 import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { contentBytesOf, requireRoom, roomForChanges } from './disk-room.ts';
+import { contentBytesOf, replaySpaceBytes, requireRoom } from './disk-room.ts';
 import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
 import { planToTest } from './plan-to-test.ts';
 import { refuseNewer } from './refuse-newer.ts';
-import { blamingOnlySteadyFaults } from './steady-fault.ts';
+import { retryOnCorruptDownload } from './steady-fault.ts';
 
 export interface ProofParts {
   readonly snapshots: OpenSnapshots;
@@ -40,9 +40,12 @@ const mostSecondsLater = 30;
  * snapshot. An internal error is a failed test. Rejects only if the environment prevents the test:
  * for example with `E2D_DISK_FULL` before anything is written, or with `E2D_SNAPSHOT_NEWER`.
  */
-export async function proveEntry(entry: SnapshotEntry, parts: ProofParts): Promise<ProofRecord> {
+export async function restoreTestEntry(
+  entry: SnapshotEntry,
+  parts: ProofParts,
+): Promise<RestoreTestRecord> {
   if (isOfNewerEtcd(entry, parts.binaries.version)) refuseNewer(entry, parts.binaries);
-  await requireRoomToProve(entry, parts.workDir);
+  await requireRestoreTestSpace(entry, parts.workDir);
   const proof = await outcomeOf(entry, parts);
   // The latest result wins, so an inconclusive test must not clear an earlier failure.
   const isMoot = proof.outcome === 'inconclusive' && defectOf(entry) !== null;
@@ -51,7 +54,7 @@ export async function proveEntry(entry: SnapshotEntry, parts: ProofParts): Promi
 }
 
 /** A result's name has a resolution of one second, so another test may have taken it. */
-async function storeProof(id: string, proof: ProofRecord, parts: ProofParts): Promise<void> {
+async function storeProof(id: string, proof: RestoreTestRecord, parts: ProofParts): Promise<void> {
   const { snapshots, clock, signal } = parts;
   const body = Buffer.from(`${JSON.stringify(storedProof(proof), null, 2)}\n`);
   const nowMs = clock.wallTime().getTime();
@@ -71,11 +74,11 @@ async function storeProof(id: string, proof: ProofRecord, parts: ProofParts): Pr
  * S19: a restore test must not fill the live etcd's disk. It reserves enough space for that etcd to
  * rewrite its database, as defragmentation does, and to keep writing its WAL.
  */
-function requireRoomToProve(entry: SnapshotEntry, folder: string): Promise<void> {
+function requireRestoreTestSpace(entry: SnapshotEntry, folder: string): Promise<void> {
   return requireRoom({
     directory: folder,
     // The snapshot content, the databases built from it, and the scratch etcd's WAL.
-    bytes: roomForChanges(contentBytesOf(entry)),
+    bytes: replaySpaceBytes(contentBytesOf(entry)),
     reserveBytes: reserveFor(entry),
     operation: 'a restore test',
   });
@@ -86,13 +89,13 @@ function reserveFor(entry: SnapshotEntry): number {
 }
 
 /** Tests the snapshot with its changes. If that test cannot finish, tests the snapshot alone. */
-async function outcomeOf(entry: SnapshotEntry, parts: ProofParts): Promise<ProofRecord> {
+async function outcomeOf(entry: SnapshotEntry, parts: ProofParts): Promise<RestoreTestRecord> {
   const stamp = {
     version: 1 as const,
     provenAt: utcSeconds(parts.clock.wallTime().getTime()),
     etcdVersion: parts.binaries.version,
   };
-  const whole = await attempt(entry, parts, fetchToProve);
+  const whole = await attempt(entry, parts, fetchForRestoreTest);
   if (whole.isFinal) return { ...stamp, ...whole.found };
   const { found } = await attempt(entry, parts, fetchAlone);
   if (found.outcome === 'failed') return { ...stamp, ...found };
@@ -100,7 +103,7 @@ async function outcomeOf(entry: SnapshotEntry, parts: ProofParts): Promise<Proof
 }
 
 interface Attempt {
-  readonly found: Omit<ProofRecord, 'version' | 'provenAt' | 'etcdVersion'>;
+  readonly found: Omit<RestoreTestRecord, 'version' | 'provenAt' | 'etcdVersion'>;
   /** False if the test could not finish, possibly because of the changes or a bug in e2d. */
   readonly isFinal: boolean;
 }
@@ -109,7 +112,7 @@ interface Attempt {
 async function attempt(
   entry: SnapshotEntry,
   { snapshots, workDir, clock, binaries, signal, onProgress }: ProofParts,
-  fetchFor: typeof fetchToProve,
+  fetchFor: typeof fetchForRestoreTest,
 ): Promise<Attempt> {
   const file = join(workDir, 'content');
   const begunMs = clock.nowMs();
@@ -118,7 +121,7 @@ async function attempt(
     const progress = onProgress === undefined ? {} : { onProgress };
     const request = { to: file, signal, ...progress };
     const fetch = () => fetchFor(entry, { ...request, snapshots, workDir, binaries });
-    const { hasTrailer, hashKv, problem } = await blamingOnlySteadyFaults(fetch, { signal });
+    const { hasTrailer, hashKv, problem } = await retryOnCorruptDownload(fetch, { signal });
     const fetchedMs = clock.nowMs() - begunMs;
     const proof = { file, hasTrailer, hashKv, binaries, workDir, signal, clock };
     const { proveSnapshot } = await import('./offline/prove-snapshot.ts');
@@ -162,7 +165,7 @@ interface ToProve {
 }
 
 /** Builds what a restore would build from this snapshot, and reports any refusal of the planner. */
-async function fetchToProve(entry: SnapshotEntry, request: ProofFetch): Promise<ToProve> {
+async function fetchForRestoreTest(entry: SnapshotEntry, request: ProofFetch): Promise<ToProve> {
   if (entry.kind !== 'e2d') return fetchAlone(entry, request);
   const backup = await BackupReader.open(request.snapshots, request);
   const { plan, problem } = await planToTest(entry, backup);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { removeStaleScratch } from './offline/scratch-folder.ts';
 
 /** The directory in the state dir where a node runs restore tests, one at a time. */
-export function provingFolderOf(stateDir: string): string {
+export function restoreTestDirOf(stateDir: string): string {
   return join(stateDir, 'proving');
 }
 
@@ -11,8 +11,8 @@ export function provingFolderOf(stateDir: string): string {
  * Cleans up a restore test that a killed e2d left behind, and kills its etcd. The leftovers can be
  * two copies of the database, on etcd's disk. The caller must hold the state dir lock.
  */
-export async function clearProvingFolder(stateDir: string): Promise<void> {
-  const folder = provingFolderOf(stateDir);
+export async function clearRestoreTestDir(stateDir: string): Promise<void> {
+  const folder = restoreTestDirOf(stateDir);
   await removeStaleScratch(folder);
   await rm(folder, { recursive: true, force: true });
 }

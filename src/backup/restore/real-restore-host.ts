@@ -14,7 +14,7 @@ import { refuseDataInPlace } from './data-in-place.ts';
 import type { ReceiptManager } from './receipt-manager.ts';
 import type { RestoreStaging } from './staging.ts';
 import { resumeTakingBack, takeDataBack } from './take-back.ts';
-import { chooseByOrder, refuseWrittenOn } from './version-copy.ts';
+import { chooseForRequest, refuseWritesAfterCopy } from './version-copy.ts';
 
 interface RestoreHostParts {
   readonly config: NodeConfig;
@@ -73,7 +73,7 @@ async function choose(
     const memberId = (await disk.readIdentity())?.memberId ?? null;
     return chooseOwnData({ ...local, memberId, binaries, revisionsSeen });
   }
-  const choice = await chooseByOrder(order, {
+  const choice = await chooseForRequest(order, {
     ...local,
     ...(await openFor(parts, lineages, signal)),
     memory: storeOf(parts).memory,
@@ -134,7 +134,7 @@ async function install(
     });
   }
   refuseDataInPlace(survey, plan, config.dataDir);
-  await refuseWrittenOn(plan, config.dataDir);
+  await refuseWritesAfterCopy(plan, config.dataDir);
   const { data } = survey;
   const installed = {
     plan,

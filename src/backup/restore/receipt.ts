@@ -73,7 +73,7 @@ const anyReceiptSchema = z.union([
 ]);
 
 /** The receipt of a manual restore, which also records all of its inputs. */
-export interface HandRestoreReceipt extends RestoreReceipt {
+export interface ManualRestoreReceipt extends RestoreReceipt {
   /** The same as `node`. Programs written for the first release read this field. */
   readonly name: string;
   readonly plan: BootstrapPlan;

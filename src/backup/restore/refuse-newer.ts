@@ -1,4 +1,4 @@
-import { versionObstacle } from '../../../machines/backup/defects.ts';
+import { snapshotVersionBlocker } from '../../../machines/backup/defects.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
@@ -11,7 +11,7 @@ export function refuseNewer(
   entry: SnapshotEntry,
   { version }: Pick<EtcdBinaries, 'version'>,
 ): void {
-  const obstacle = versionObstacle(entry, version);
+  const obstacle = snapshotVersionBlocker(entry, version);
   if (obstacle === null) return;
   throw new E2dError(`Snapshot ${entry.id} cannot be restored here: ${obstacle}`, {
     code: 'E2D_SNAPSHOT_NEWER',

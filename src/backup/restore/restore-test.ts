@@ -1,12 +1,12 @@
 import { mkdir } from 'node:fs/promises';
-import type { SnapshotProof } from '../../../machines/backup/snapshot-facts.ts';
+import type { SnapshotRestoreTest } from '../../../machines/backup/snapshot-facts.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { findEntry } from '../catalogue/find.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { proofTold } from '../snapshots/proof-status.ts';
-import { proveEntry } from './prove-entry.ts';
-import { clearProvingFolder, provingFolderOf } from './proving-folder.ts';
+import { reportedRestoreTest } from '../snapshots/proof-status.ts';
+import { restoreTestEntry } from './prove-entry.ts';
+import { clearRestoreTestDir, restoreTestDirOf } from './proving-folder.ts';
 
 interface RestoreTestParts {
   readonly snapshots: OpenSnapshots;
@@ -20,16 +20,19 @@ export async function runRestoreTest(
   snapshotId: string,
   { snapshots, stateDir, clock, binaries: findBinaries }: RestoreTestParts,
   signal: AbortSignal,
-): Promise<SnapshotProof> {
+): Promise<SnapshotRestoreTest> {
   const { entries } = await snapshots.catalogue.list({ signal });
   const binaries = await findBinaries(signal);
-  const workDir = provingFolderOf(stateDir);
-  await clearProvingFolder(stateDir);
+  const workDir = restoreTestDirOf(stateDir);
+  await clearRestoreTestDir(stateDir);
   await mkdir(workDir, { recursive: true, mode: 0o700 });
   try {
     const parts = { snapshots, workDir, clock, binaries, signal };
-    return proofTold(snapshotId, await proveEntry(findEntry(entries, snapshotId), parts));
+    return reportedRestoreTest(
+      snapshotId,
+      await restoreTestEntry(findEntry(entries, snapshotId), parts),
+    );
   } finally {
-    await clearProvingFolder(stateDir);
+    await clearRestoreTestDir(stateDir);
   }
 }

@@ -1,9 +1,9 @@
 import { filter, firstValueFrom, of, timeout } from 'rxjs';
 import type { Peer } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import {
   isRivalOf,
-  planRestoredByHand,
+  manualRestorePlan,
   servesReplaced,
 } from '../../../machines/lifecycle/second-cluster.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -28,7 +28,7 @@ export async function refuseSecondCluster({
   config,
 }: NodeResources): Promise<void> {
   const identity = await host.readIdentity();
-  const plan = planRestoredByHand(identity);
+  const plan = manualRestorePlan(identity);
   if (identity === null || plan === null || gossip === null) return;
   const { clusterId = null } = (await host.readOwner()) ?? {};
   const isRival = (peer: Peer) => isRivalOf({ identity, plan, clusterId }, peer);
@@ -38,7 +38,7 @@ export async function refuseSecondCluster({
   );
   const rivals = (await firstValueFrom(met)).filter(isRival);
   if (rivals.length === 0) return;
-  const names = inSeries(rivals.map(({ name }) => name));
+  const names = joinWithAnd(rivals.map(({ name }) => name));
   const isOne = rivals.length === 1;
   const why = rivals.some((peer) => servesReplaced(peer, plan))
     ? `in the place of lineage ${plan.snapshot?.replaces}, and ${names} ${isOne ? 'serves' : 'serve'} that one`

@@ -11,7 +11,7 @@ import { moveAside, movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { syncFolder } from '../../files/sync-folder.ts';
 import { requireRoom, restoreBytes } from './disk-room.ts';
-import { type Mate, membersOf } from './living-mates.ts';
+import { type ClusterPeer, membersOf } from './living-mates.ts';
 import { readRestored } from './offline/read-restored.ts';
 import { snapshotTool } from './offline/snapshot-tool.ts';
 import { RepeatedFailure } from './repeated-failure.ts';
@@ -80,7 +80,7 @@ export class RestoreStaging {
   }
 
   /** Returns the members recorded in a content file, or an empty list if they cannot be read. */
-  membersIn({ sha256 }: Pick<PinnedSnapshot, 'sha256'>): Promise<readonly Mate[]> {
+  membersIn({ sha256 }: Pick<PinnedSnapshot, 'sha256'>): Promise<readonly ClusterPeer[]> {
     return membersOf(this.#contentPath(sha256));
   }
 

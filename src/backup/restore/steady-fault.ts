@@ -10,7 +10,7 @@ const attempts = 3;
  * corrupted in transit. Reports the damage only if every attempt finds the same problem. Otherwise
  * the snapshot's state is unknown, and this rejects with `E2D_STORE_FAILED`.
  */
-export async function blamingOnlySteadyFaults<T>(
+export async function retryOnCorruptDownload<T>(
   fetch: () => Promise<T>,
   { signal }: { readonly signal: AbortSignal },
 ): Promise<T> {

@@ -15,7 +15,7 @@ const unfollowed = 'unfollowed';
  * data back. Returns that data's owner. If it throws `E2D_RESTORE_FAILED`, nothing has moved.
  */
 export async function takeDataBack(dataDir: string, now: Date): Promise<DataOwner> {
-  const former = await dataOfBefore(dataDir);
+  const former = await findPreRestoreData(dataDir);
   if (former === null) throw refusal(`the data of before is not in ${dataDir} any more`);
   if (await hasHadLeader(join(dataDir, 'member', 'wal')))
     throw refusal('what was restored may have taken writes');
@@ -32,7 +32,7 @@ export async function resumeTakingBack(dataDir: string): Promise<DataOwner | nul
   const [latest = ''] = await movedAside(dataDir);
   if (!latest.endsWith(`.${unfollowed}`)) return null;
   if (!(await readdir(dataDir)).includes('member')) {
-    const former = await dataOfBefore(dataDir);
+    const former = await findPreRestoreData(dataDir);
     if (former === null) return null;
     await place(former, dataDir);
   }
@@ -49,7 +49,7 @@ async function movedAside(dataDir: string): Promise<readonly string[]> {
 }
 
 /** Finds the data that the latest restore moved aside. Older data may be from another cluster. */
-async function dataOfBefore(dataDir: string): Promise<string | null> {
+async function findPreRestoreData(dataDir: string): Promise<string | null> {
   const names = await movedAside(dataDir);
   const former = names.find((name) => !name.endsWith(`.${unfollowed}`));
   if (!former?.endsWith('.restored')) return null;

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { BootstrapPlan, RestoreOrder } from '../../../machines/facts.ts';
+import type { BootstrapPlan, OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { largest } from '../../../machines/largest.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { e2dVersion } from '../../config/e2d-version.ts';
@@ -11,14 +11,14 @@ import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
-import { obstacleToCopy, readmitClients, shutClientsOut } from '../../etcd/membership/shut-out.ts';
+import { blockerToCopy, readmitClients, shutClientsOut } from '../../etcd/membership/shut-out.ts';
 import type { ChosenEtcd } from '../../member/chosen-etcd.ts';
 import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { ContentCheck } from '../formats/content-check.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import { sourceOf } from '../snapshots/source-of.ts';
 import type { StoreMemory } from '../snapshots/store-memory.ts';
-import { writtenOn } from '../snapshots/take-snapshot.ts';
+import { writesAfterCopyError } from '../snapshots/take-snapshot.ts';
 import { saveSnapshot } from '../taking/save-snapshot.ts';
 import { saveToFile } from '../taking/save-to-file.ts';
 import type { SnapshotSource } from '../taking/snapshot-source.ts';
@@ -42,8 +42,8 @@ interface CopyingParts extends VersionParts {
 const readmittedWithinMs = 5_000;
 
 /** Chooses the requested snapshot, or the newest. See `chooseFromStore` and `chooseVersionCopy`. */
-export function chooseByOrder(
-  order: RestoreOrder | null,
+export function chooseForRequest(
+  order: OperatorRestoreRequest | null,
   parts: VersionParts,
 ): Promise<ChosenSnapshot> {
   return order?.etcdVersion === undefined
@@ -57,14 +57,14 @@ export function chooseByOrder(
  * are unblocked here or, if this e2d is killed, by the steward.
  */
 async function chooseVersionCopy(
-  order: RestoreOrder,
+  order: OperatorRestoreRequest,
   parts: VersionParts,
 ): Promise<ChosenSnapshot> {
   const { etcd, endpoints, clientUrl, signal } = parts;
   const own = endpoints.at(clientUrl);
   const from = await etcd.programs(signal);
   const to = await etcd.fetch(order.etcdVersion ?? '', signal);
-  const obstacle = await obstacleToCopy(own, { signal });
+  const obstacle = await blockerToCopy(own, { signal });
   if (obstacle !== null) {
     const remedy = 'Everything stays as it is. Order the version again after that.';
     throw new E2dError(`${obstacle}.`, { code: 'E2D_RESTORE_REFUSED', remedy });
@@ -161,9 +161,12 @@ async function* withTrailer(file: string): AsyncGenerator<Uint8Array> {
  * that clients were unblocked. Every write is in a majority of databases, and the copy serves only
  * once a majority has installed it. The WAL is not checked, because it also holds rejected writes.
  */
-export async function refuseWrittenOn({ snapshot }: BootstrapPlan, dataDir: string): Promise<void> {
+export async function refuseWritesAfterCopy(
+  { snapshot }: BootstrapPlan,
+  dataDir: string,
+): Promise<void> {
   if (snapshot?.copy === undefined) return;
   const { ofRevision } = snapshot.copy;
   const end = await readDatabaseEnd(join(dataDir, 'member', 'snap', 'db')).catch(() => null);
-  if (end !== null && end.revision > ofRevision) throw writtenOn(ofRevision);
+  if (end !== null && end.revision > ofRevision) throw writesAfterCopyError(ofRevision);
 }

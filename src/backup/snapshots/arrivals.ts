@@ -14,7 +14,7 @@ const leastMs = 60_000;
  * Checks that new snapshots appear in the backup store as this node sees it. The same URL may be a
  * separate directory on each node, and then only the node that takes the snapshots has any.
  */
-export class Arrivals {
+export class SnapshotArrivalWatch {
   readonly #intervalMs: number;
   /** Since when the cluster has been ahead of this snapshot. */
   #ahead: { readonly of: string | null; readonly sinceMs: number } | null = null;

@@ -10,7 +10,7 @@ import {
   windowSizes,
 } from '../../../machines/backup/planner/view.ts';
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
-import { noKeyFits } from '../formats/format-errors.ts';
+import { snapshotKeyError } from '../formats/format-errors.ts';
 import type { BackupReader, Seeker } from './backup-reader.ts';
 
 type Step = { readonly kind: 'change'; readonly change: StoredRevision } | Gap;
@@ -49,7 +49,7 @@ export async function* changesSince(
       );
       if (locked === undefined) yield step;
       else
-        throw noKeyFits(
+        throw snapshotKeyError(
           `The changes after snapshot ${locked.id} are encrypted with the key ${locked.record.encryptionKeyId}, which was not given.`,
         );
       continue;

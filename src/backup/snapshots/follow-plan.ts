@@ -5,7 +5,7 @@ import type {
   RestoreRequest,
 } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { nameOfMoment, parseMomentName } from '../../../machines/backup/snapshot-id.ts';
+import { parseRestorePointName, restorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../catalogue/find.ts';
 import { BrokenChain, DamagedSegment } from '../chain/broken-chain.ts';
@@ -23,7 +23,7 @@ export interface Query {
 export function requestNamed(name: string, entries: readonly SnapshotEntry[]): RestoreRequest {
   const [, ofHistory] = /^(.+)@latest$/.exec(name) ?? [];
   if (ofHistory !== undefined) return { kind: 'latest', from: findEntry(entries, ofHistory).id };
-  const { id, revision } = parseMomentName(name);
+  const { id, revision } = parseRestorePointName(name);
   if (id === 'latest')
     return revision === null ? { kind: 'latest' } : { kind: 'revision', revision };
   const from = findEntry(entries, id).id;
@@ -32,13 +32,13 @@ export function requestNamed(name: string, entries: readonly SnapshotEntry[]): R
 
 /** Returns the name that `requestNamed` reads as this point. */
 export function nameOfPoint({ entry, revision }: RestorePoint): string {
-  return revision === entry.record.revision ? entry.id : nameOfMoment(entry.id, revision);
+  return revision === entry.record.revision ? entry.id : restorePointName(entry.id, revision);
 }
 
 /** Returns a name that means this plan's state, whatever is stored later. */
 export function nameOfPlan({ entry, revision, legs, isPinned }: RestorePlan): string {
   const isAlone = revision === null || (legs.length === 0 && !isPinned);
-  return isAlone ? entry.id : nameOfMoment(entry.id, revision);
+  return isAlone ? entry.id : restorePointName(entry.id, revision);
 }
 
 /** Returns the plan for a query, or throws the planner's refusal. */
@@ -107,7 +107,7 @@ function finalError(refusal: Refusal, query: Query, failure: E2dError | undefine
   if (!(failure instanceof DamagedSegment) || refusal.nearest.length === 0) return failure;
   return new DamagedSegment(failure.message, {
     lastGoodRevision: failure.lastGoodRevision,
-    remedy: `${nearestInWords(refusal.nearest)} ${errorOf(refusal, query).remedy}`,
+    remedy: `${describeNearestPoints(refusal.nearest)} ${errorOf(refusal, query).remedy}`,
     cause: failure.cause,
   });
 }
@@ -147,13 +147,13 @@ export function errorOf(
   // A bare revision could mean another history than the one that the request named.
   const isNamed = request !== undefined && 'from' in request;
   const choices = nearest.map(optionFor ?? (isNamed ? nameOfPoint : restoreOption)).join(' or ');
-  return new E2dError(`${message} ${nearestInWords(nearest)}`, {
+  return new E2dError(`${message} ${describeNearestPoints(nearest)}`, {
     ...options,
     remedy: remedy === listThem ? `Use ${choices} instead.` : `${remedy} Or use ${choices}.`,
   });
 }
 
-function nearestInWords(nearest: readonly RestorePoint[]): string {
+function describeNearestPoints(nearest: readonly RestorePoint[]): string {
   const points = nearest.map(({ revision }) => `revision ${revision}`).join(' and ');
   return `The nearest restorable ${nearest.length === 1 ? 'point is' : 'points are'} ${points}.`;
 }

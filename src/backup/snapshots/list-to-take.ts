@@ -3,7 +3,7 @@ import type { Catalogue, Listing } from '../catalogue/read-catalogue.ts';
 import type { Bounds } from '../store/object-store.ts';
 
 /** Lists a backup store before a snapshot is added, at a cost that does not grow with its size. */
-export class ListToTake {
+export class PreSnapshotLister {
   /** The latest snapshot that this node has taken, or found in a full listing. */
   #latestId: string | null = null;
 

@@ -2,9 +2,9 @@ import { randomInt } from 'node:crypto';
 import type { Observable } from 'rxjs';
 import type {
   FollowedChanges,
-  ProofStatus,
   PruneResult,
-  SnapshotProof,
+  RestoreTestStatus,
+  SnapshotRestoreTest,
   StoredChanges,
   StoreReading,
   TakenSnapshot,
@@ -210,7 +210,7 @@ export class StoreManager implements SnapshotManager {
     };
   }
 
-  async proofs(lineage: string, signal: AbortSignal): Promise<ProofStatus> {
+  async proofs(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus> {
     const { catalogue } = await this.open();
     const own = histories((await catalogue.list({ signal })).entries).get(lineage) ?? [];
     // A restore uses the change log, even if snapshots were taken after the one that started it.
@@ -218,7 +218,7 @@ export class StoreManager implements SnapshotManager {
     return proofStatus([...base, ...own], this.#parts.clock.wallTime());
   }
 
-  async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotProof> {
+  async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
     return runRestoreTest(snapshotId, { ...this.#parts, snapshots: await this.open() }, signal);
   }
 }

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import type { SnapshotConfig, SnapshotKeyFile } from '../../config/node-config.ts';
-import { Catalogue, type Recognise } from '../catalogue/read-catalogue.ts';
+import { Catalogue, type VerifyStoreIdentity } from '../catalogue/read-catalogue.ts';
 import { keyFromCaKey, keyFromFile, type SnapshotKey } from '../formats/snapshot-key.ts';
 import type { OpenStore } from '../store/object-store.ts';
 import { openStore } from '../store/open-store.ts';
@@ -27,7 +27,7 @@ export interface StoreView extends Pick<OpenSnapshots, 'keys'> {
  */
 export async function openSnapshots(
   config: SnapshotConfig,
-  recognise?: (place: string) => Recognise,
+  recognise?: (place: string) => VerifyStoreIdentity,
 ): Promise<OpenSnapshots> {
   const [keys, encryptionKey] = await Promise.all([
     readKeys(config.readKeyFiles),

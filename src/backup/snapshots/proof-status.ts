@@ -1,19 +1,22 @@
-import { outcomeTold } from '../../../machines/backup/defects.ts';
-import type { ProofStatus, SnapshotProof } from '../../../machines/backup/snapshot-facts.ts';
+import { reportedTestOutcome } from '../../../machines/backup/defects.ts';
+import type {
+  RestoreTestStatus,
+  SnapshotRestoreTest,
+} from '../../../machines/backup/snapshot-facts.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
-import type { ProofRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record.ts';
 
 /**
  * Returns a lineage's latest restore test result. `own` is its snapshots, newest first. The result
  * of the newest tested snapshot wins regardless of its date, because clocks may have been wrong.
  */
-export function proofStatus(own: readonly E2dEntry[], now: Date): ProofStatus {
+export function proofStatus(own: readonly E2dEntry[], now: Date): RestoreTestStatus {
   const newestId = own[0]?.id ?? null;
   const proven = own.find(({ proof }) => proof !== null);
   if (!proven?.proof) return { latest: null, ageMs: null, newestId };
   const { provenAt } = proven.proof;
   return {
-    latest: proofTold(proven.id, proven.proof),
+    latest: reportedRestoreTest(proven.id, proven.proof),
     // A future date counts as equally old, so that it does not postpone the next test.
     ageMs: Math.abs(now.getTime() - Date.parse(provenAt)),
     newestId,
@@ -23,16 +26,19 @@ export function proofStatus(own: readonly E2dEntry[], now: Date): ProofStatus {
 /**
  * Returns the reported form of a restore test, which covers the snapshot and its changes together.
  */
-export function proofTold(snapshotId: string, proof: ProofRecord): SnapshotProof {
+export function reportedRestoreTest(
+  snapshotId: string,
+  proof: RestoreTestRecord,
+): SnapshotRestoreTest {
   const { provenAt, rtoMs, withoutChanges } = proof;
   const before = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
   const sentence = `${before}${proof.sentence}`;
-  return { snapshotId, outcome: outcomeTold(proof), sentence, provenAt, rtoMs };
+  return { snapshotId, outcome: reportedTestOutcome(proof), sentence, provenAt, rtoMs };
 }
 
 /** Returns a warning if the latest restore test failed, or null. */
-export function failedProof(
-  latest: Pick<SnapshotProof, 'snapshotId' | 'outcome' | 'sentence'> | null,
+export function failedRestoreTestWarning(
+  latest: Pick<SnapshotRestoreTest, 'snapshotId' | 'outcome' | 'sentence'> | null,
 ): string | null {
   return latest?.outcome === 'failed'
     ? `snapshot ${latest.snapshotId} could not be proven: ${latest.sentence}`

@@ -1,4 +1,4 @@
-import type { Candidates, PassedOver } from '../../../machines/backup/candidates.ts';
+import type { Candidates, SkippedSnapshot } from '../../../machines/backup/candidates.ts';
 import { revisionJump } from '../../../machines/backup/past.ts';
 import { candidatesOf } from '../../../machines/backup/planner/latest.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
@@ -90,7 +90,7 @@ export interface Chosen {
   /** The snapshot with the changes to replay on it, as an operator would name it. */
   readonly name?: string;
   /** The preferred snapshots that were skipped, with the reasons. */
-  readonly insteadOf: readonly PassedOver[];
+  readonly insteadOf: readonly SkippedSnapshot[];
   /**
    * The newest usable snapshot according to each other node, or null if there are no other nodes.
    */

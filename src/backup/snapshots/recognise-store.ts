@@ -9,8 +9,8 @@ import {
 } from '../../disk/machine-mark.ts';
 import { missingMount, readMounts, realPathOf } from '../../disk/mounts.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import type { Recognise } from '../catalogue/read-catalogue.ts';
-import { fileFault } from '../store/file-fault.ts';
+import type { VerifyStoreIdentity } from '../catalogue/read-catalogue.ts';
+import { fileStoreError } from '../store/file-fault.ts';
 import { limited } from '../store/limited-files.ts';
 
 /** A configured backup store, and the node that uses it. */
@@ -52,7 +52,12 @@ export async function storeKnown({
  * the marker is rewritten, if it has the newest known snapshot. The marker is the oldest file in a
  * backup store, so an expiry rule deletes it first.
  */
-export function recogniser({ url, node, onProblem, isVisitor = false }: StoreUse): Recognise {
+export function recogniser({
+  url,
+  node,
+  onProblem,
+  isVisitor = false,
+}: StoreUse): VerifyStoreIdentity {
   return async (mark, holds) => {
     const remembered = isVisitor ? readMark(node).catch(() => null) : readMark(node);
     const used = (await remembered)?.store ?? null;
@@ -109,7 +114,7 @@ async function refuseBareMountPoint(url: string): Promise<void> {
   const [, path] = /^file:\/\/(\/.*)$/s.exec(url) ?? [];
   if (path === undefined) return;
   const real = await limited(realPathOf)(path).catch((problem: unknown) => {
-    throw fileFault(problem, url, 'be found');
+    throw fileStoreError(problem, url, 'be found');
   });
   const missing = missingMount(real, await readMounts());
   if (missing === null) return;

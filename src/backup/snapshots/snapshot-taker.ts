@@ -1,4 +1,4 @@
-import { newestIfCurrent, pastOf } from '../../../machines/backup/past.ts';
+import { newestIfCurrent, storedLineageState } from '../../../machines/backup/past.ts';
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
 import { type E2dEntry, histories } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
@@ -7,11 +7,11 @@ import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import type { SnapshotRequest } from '../../runtime/host.ts';
 import type { ChangeKeeper } from '../change-log/change-keeper.ts';
-import { continueBehind } from '../change-log/continue-behind.ts';
-import { ListToTake } from './list-to-take.ts';
+import { findLogToContinue } from '../change-log/continue-behind.ts';
+import { PreSnapshotLister } from './list-to-take.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 import type { StoreMemory } from './store-memory.ts';
-import { type TakeRequest, takeInto } from './take-into.ts';
+import { type TakeRequest, takeAndUploadSnapshot } from './take-into.ts';
 
 /** How often a snapshot gets a hash of all live keys. Also the pause after etcd returned none. */
 const hashEveryMs = 3_600_000;
@@ -35,7 +35,7 @@ export class SnapshotTaker {
   /** The number of expired snapshots that the storage service does not allow to be deleted yet. */
   lockedCount = 0;
   readonly #parts: TakerParts;
-  readonly #toTake = new ListToTake();
+  readonly #toTake = new PreSnapshotLister();
   /**
    * Settles once cancelled snapshots are gone from the backup store. Until then, one of them could
    * be listed and cause the next snapshot to be skipped.
@@ -65,7 +65,7 @@ export class SnapshotTaker {
     const listing = await this.#toTake.list(snapshots.catalogue, request.lineage, { signal });
     if (listing.mark === null) await this.#parts.memory.markStore(signal);
     const own = histories(listing.entries).get(request.lineage) ?? [];
-    const past = pastOf(listing, request.lineage);
+    const past = storedLineageState(listing, request.lineage);
     const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status({ signal });
     const { members } = await request.endpoint.memberList({ signal });
     const encryptionKeyId = snapshots.encryptionKey?.id ?? null;
@@ -76,14 +76,14 @@ export class SnapshotTaker {
     }
     const { clock, config, changes, onProblem, onTaken } = this.#parts;
     const continuing = { ...request, snapshots, listing, clock, signal };
-    const continued = request.mayContinue && (await continueBehind(past, now, continuing));
+    const continued = request.mayContinue && (await findLogToContinue(past, now, continuing));
     if (continued)
       return { kind: 'continued', ...this.#taken(continued.record), atMs: continued.atMs };
     const withHashKv = this.#wantsHash(own, request);
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, withHashKv, onProblem, signal };
     const save = (more: Pick<TakeRequest, 'onBegun'>) =>
-      takeInto(snapshots, { ...taking, ...more });
+      takeAndUploadSnapshot(snapshots, { ...taking, ...more });
     const record = await (request.startsLog
       ? changes.followDuring(request.endpoint, (onBegun) => save({ onBegun }))
       : save({}));

@@ -1,6 +1,6 @@
-import { defectOf, outcomeTold } from '../../../machines/backup/defects.ts';
+import { defectOf, reportedTestOutcome } from '../../../machines/backup/defects.ts';
 import { type CurrentLineage, currentLineage } from '../../../machines/backup/lineages.ts';
-import { pastOf } from '../../../machines/backup/past.ts';
+import { storedLineageState } from '../../../machines/backup/past.ts';
 import { type RollBack, recentRollBack } from '../../../machines/backup/roll-back.ts';
 import {
   type E2dEntry,
@@ -11,15 +11,15 @@ import {
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { keepLooking } from '../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../clock/keep-looking.ts';
 import { pause } from '../../clock/pause.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { Arrivals } from './arrivals.ts';
+import { SnapshotArrivalWatch } from './arrivals.ts';
 import { ChainWatch, type ChangesEnd } from './chain-watch.ts';
 import type { StoreView } from './open-snapshots.ts';
-import { failedProof, proofStatus } from './proof-status.ts';
+import { failedRestoreTestWarning, proofStatus } from './proof-status.ts';
 
 /** The delay before a node first reads the backup store. */
 const firstLookMs = 2_000;
@@ -101,7 +101,7 @@ export class StoreWatch {
   readonly #parts: WatchParts;
   readonly #store: Watched;
   readonly #ending = new AbortController();
-  readonly #arrivals: Arrivals;
+  readonly #arrivals: SnapshotArrivalWatch;
   readonly #chain = new ChainWatch();
   #watching: Promise<void> | null = null;
   /** A warning if the location holds a different backup store than expected, or null. */
@@ -122,7 +122,7 @@ export class StoreWatch {
     this.#parts = parts;
     this.#store = store;
     const { intervalMs, backupDelayMs } = parts.config;
-    this.#arrivals = new Arrivals(Math.max(intervalMs, backupDelayMs ?? 0));
+    this.#arrivals = new SnapshotArrivalWatch(Math.max(intervalMs, backupDelayMs ?? 0));
   }
 
   begin(): void {
@@ -142,7 +142,7 @@ export class StoreWatch {
     const { latest } = proofStatus(this.#read?.own ?? [], this.#parts.clock.wallTime());
     return [
       ...[this.#strangeness, this.#successor, this.#rollBack, this.#standstill],
-      failedProof(latest),
+      failedRestoreTestWarning(latest),
     ].filter((one) => one !== null);
   }
 
@@ -174,14 +174,14 @@ export class StoreWatch {
     const { clock, onProblem } = this.#parts;
     let [pauseMs, dueMs] = [firstLookMs, 0];
     await pause(pauseMs, clock, signal);
-    await keepLooking(
+    await pollUntilAborted(
       async () => {
         if (this.#isReadOften || clock.nowMs() >= dueMs) {
           const failure = await this.#look(signal).then(
             () => null,
             (problem: unknown) => ({ problem }),
           );
-          const strangeness = strangenessIn(failure?.problem);
+          const strangeness = wrongStoreWarning(failure?.problem);
           if (strangeness !== null && strangeness !== this.#strangeness) onProblem(strangeness);
           this.#strangeness = strangeness;
           pauseMs = Math.min(pauseMs * 2, this.#longestPauseMs);
@@ -212,13 +212,13 @@ export class StoreWatch {
     const nowMs = clock.wallTime().getTime();
     this.#rollBack = rollBackWarning(recentRollBack(entries, { lineage, nowMs }));
     this.#successor = successorWarning(currentLineage(entries, lineage), lineage);
-    const { newest, isInDoubt } = pastOf({ entries, unknown }, lineage);
+    const { newest, isInDoubt } = storedLineageState({ entries, unknown }, lineage);
     const missedMs = this.#arrivals.missedFor({
       newest: furthest(newest?.record ?? null, changes),
       revision: await this.#parts.revision(),
       nowMs: clock.nowMs(),
     });
-    this.#standstill = missedMs === null ? null : standstillIn(catalogue, missedMs);
+    this.#standstill = missedMs === null ? null : noNewSnapshotsWarning(catalogue, missedMs);
     // S1: record it immediately, even without quorum, because any survivor must know it.
     if (newest !== null && !isInDoubt && !this.#isListingStale) {
       const revision = Math.max(newest.record.revision, changes?.revision ?? 0);
@@ -260,7 +260,7 @@ export function agesOf(
     entry === undefined ? null : Math.max(0, clock.wallTime().getTime() - takenAtMs(entry));
   return {
     newestAgeMs: ageOf(own[0]),
-    provenAgeMs: ageOf(own.find(({ proof }) => proof && outcomeTold(proof) === 'proven')),
+    provenAgeMs: ageOf(own.find(({ proof }) => proof && reportedTestOutcome(proof) === 'proven')),
     storeReadMs: clock.nowMs() - atMs,
     ...(changes && { storedRevision: changes.revision }),
   };
@@ -274,12 +274,12 @@ function successorWarning(current: CurrentLineage, own: string): string | null {
   );
 }
 
-function strangenessIn(problem: unknown): string | null {
+function wrongStoreWarning(problem: unknown): string | null {
   const isStrange = problem instanceof E2dError && problem.code === 'E2D_STORE_STRANGE';
   return isStrange ? problem.message : null;
 }
 
-function standstillIn({ store }: StoreView['catalogue'], missedMs: number): string {
+function noNewSnapshotsWarning({ store }: StoreView['catalogue'], missedMs: number): string {
   return (
     `no new snapshot has come into ${store.objects.place} for ${Math.round(missedMs / 60_000)} min, as ` +
     'this node sees it, though the cluster has written on: snapshots fail, or it is not the same ' +

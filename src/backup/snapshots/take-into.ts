@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { type Past, pastOf, wasRolledBack } from '../../../machines/backup/past.ts';
+import { type Past, storedLineageState, wasRolledBack } from '../../../machines/backup/past.ts';
 import { histories, latestHistory } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
@@ -32,13 +32,13 @@ export interface TakeRequest
  * S6: takes a snapshot and uploads it under the lineage that the cluster itself reports. Throws
  * `E2D_WRONG_LINEAGE` if the caller gives a different one.
  */
-export async function takeInto(
+export async function takeAndUploadSnapshot(
   snapshots: OpenSnapshots,
   request: TakeRequest,
 ): Promise<SnapshotRecord> {
   const { config, catalogue, encryptionKey } = snapshots;
   const { endpoint, lineage, clock, signal, onProblem, seen } = request;
-  const past = { ...pastOf(seen, lineage), ...(await changesIn(snapshots, request)) };
+  const past = { ...storedLineageState(seen, lineage), ...(await changesIn(snapshots, request)) };
   const cluster = await readClusterRecord(endpoint, { signal });
   if (cluster?.lineage !== lineage) throw wrongLineage(lineage, cluster?.lineage ?? null);
   // Read this before the data, so that a change of users that the snapshot misses is detected

@@ -18,12 +18,12 @@ export async function takeSnapshot(
   const among = urls.map((url) => endpoints.at(url));
   const endpoint = await firstWithQuorum(clusterId, among, { signal, timeoutMs: 1_000 });
   const taken = await manager.take({ ...request, endpoint }, signal);
-  if (endsAt !== undefined && taken.revision > endsAt) throw writtenOn(endsAt);
+  if (endsAt !== undefined && taken.revision > endsAt) throw writesAfterCopyError(endsAt);
   return taken;
 }
 
 /** S2: creates the error for a copy that lacks some of the cluster's writes. */
-export function writtenOn(revision: number): E2dError {
+export function writesAfterCopyError(revision: number): E2dError {
   return new E2dError(
     `The cluster has written on after revision ${revision}, to which its keys were copied.`,
     {

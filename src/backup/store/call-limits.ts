@@ -26,7 +26,7 @@ interface Waiting {
  * I/O, including the local disk. So only a few calls run at once, and none starts while one is
  * overdue.
  */
-export class CallLimits {
+export class FileCallLimiter {
   #waiting: readonly Waiting[] = [];
   #running = 0;
   #overdue = 0;

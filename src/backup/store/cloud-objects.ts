@@ -13,14 +13,19 @@ import type {
 import { abortable, cutIntoParts, type Part } from './parts.ts';
 import { retrying, untilAborted } from './retry.ts';
 import { Source } from './source.ts';
-import { isAlreadyThere, refuseReplacing, type StoreProblem, storeError } from './store-error.ts';
+import {
+  isAlreadyExistsError,
+  refuseReplacing,
+  type StoreProblem,
+  storeError,
+} from './store-error.ts';
 import type { CloudLocation } from './store-url.ts';
-import { type Answer, wholeObject } from './whole-object.ts';
+import { type Answer, resumableDownload } from './whole-object.ts';
 
 /** The timeout for the response to one request. Streaming an object's body may take longer. */
 const answerWithinMs = 60_000;
 /** The timeout for cleaning up an upload after a failure or an abort. */
-const aftermathMs = 10_000;
+const uploadCleanupTimeoutMs = 10_000;
 
 /** The error for a request that timed out. */
 class NoAnswer extends Error {
@@ -97,7 +102,7 @@ export class CloudObjects implements ObjectStore {
       this.#call(doing, (bounds) => this.#service.read(this.#root + key, rest, bounds), signal);
     const resume = async (offset: number, version: string) =>
       (await read({ offset, version })).body;
-    return wholeObject(await read(null), { place: this.place, doing, signal, resume });
+    return resumableDownload(await read(null), { place: this.place, doing, signal, resume });
   }
 
   async create(key: string, body: AsyncIterable<Uint8Array>, bounds: CreateBounds): Promise<true> {
@@ -132,7 +137,7 @@ export class CloudObjects implements ObjectStore {
       await this.create(key, Readable.from([Buffer.from(key)]), bounds);
       return 'written';
     } catch (error) {
-      if (isAlreadyThere(error)) return 'refused';
+      if (isAlreadyExistsError(error)) return 'refused';
       throw error;
     }
   }
@@ -161,7 +166,7 @@ export class CloudObjects implements ObjectStore {
       await sending;
     } catch (error) {
       await sending.catch(() => undefined);
-      const within = deadline(aftermathMs);
+      const within = deadline(uploadCleanupTimeoutMs);
       const takingBack = object.takeBack?.({ signal: within }) ?? Promise.resolve();
       await untilAborted(takingBack, within).catch(() => undefined);
       throw error;

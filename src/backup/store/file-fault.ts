@@ -25,7 +25,7 @@ export function codeOf(error: unknown): string {
 }
 
 /** Converts a file system error to a backup store error. An `E2dError` is returned unchanged. */
-export function fileFault(error: unknown, place: string, doing: string): E2dError {
+export function fileStoreError(error: unknown, place: string, doing: string): E2dError {
   if (error instanceof E2dError) return error;
   if (error instanceof NoAnswer) {
     const remedy =

@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 import { Readable } from 'node:stream';
-import { fileFault } from './file-fault.ts';
+import { fileStoreError } from './file-fault.ts';
 import { type OpenFile, open } from './limited-files.ts';
 import { storeError } from './store-error.ts';
 
@@ -41,13 +41,13 @@ function bytesOf(file: OpenFile, reading: Reading): Readable {
         ({ bytesRead, buffer }) => {
           this.push(bytesRead === 0 ? null : buffer.subarray(0, bytesRead));
         },
-        (error: unknown) => this.destroy(fileFault(error, reading.place, reading.doing)),
+        (error: unknown) => this.destroy(fileStoreError(error, reading.place, reading.doing)),
       );
     },
     destroy(error, done) {
       file.close().then(
         () => done(error),
-        (closing: unknown) => done(error ?? fileFault(closing, reading.place, reading.doing)),
+        (closing: unknown) => done(error ?? fileStoreError(closing, reading.place, reading.doing)),
       );
     },
   });

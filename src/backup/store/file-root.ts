@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path';
-import { codeOf, fileFault, syncFolder } from './file-fault.ts';
+import { codeOf, fileStoreError, syncFolder } from './file-fault.ts';
 import { mkdir, stat } from './limited-files.ts';
 import { storeError } from './store-error.ts';
 
@@ -51,7 +51,7 @@ export async function makeFileRoot(path: string): Promise<void> {
     await mkdir(folder, { mode: 0o700 });
     await syncFolder(dirname(folder));
   } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw fileFault(error, placeOf(folder), 'be made');
+    if (codeOf(error) !== 'EEXIST') throw fileStoreError(error, placeOf(folder), 'be made');
   }
 }
 
@@ -72,7 +72,7 @@ async function kindOf(path: string): Promise<Kind | null> {
     return { isDirectory: found.isDirectory(), isFile: found.isFile(), identity };
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return null;
-    throw fileFault(error, placeOf(path), 'be opened');
+    throw fileStoreError(error, placeOf(path), 'be opened');
   }
 }
 

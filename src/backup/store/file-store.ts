@@ -1,16 +1,16 @@
 import { dirname, join, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
-import { fileFault, mayPass, syncFolder } from './file-fault.ts';
+import { fileStoreError, mayPass, syncFolder } from './file-fault.ts';
 import { isKeyPart, keyParts } from './file-key.ts';
 import { readRegularFile } from './file-reading.ts';
 import { type FileRoot, findFileRoot, placeOf } from './file-root.ts';
 import {
-  type ClosedFolder,
   type FoundFile,
   filesUnder,
+  type InaccessibleDirectory,
   isTemporary,
   removeEmptyFolders,
-  removeLeftOvers,
+  removeStaleTemporaryFiles,
   unlessGone,
 } from './file-walk.ts';
 import {
@@ -23,7 +23,7 @@ import {
   type Temporary,
   writeBody,
 } from './file-writing.ts';
-import { limited, link, lstat, realpath, stat, unlink, unlinkInAnyCase } from './limited-files.ts';
+import { limited, link, lstat, realpath, stat, unlink, unlinkEventually } from './limited-files.ts';
 import type {
   Bounds,
   ListBounds,
@@ -82,7 +82,7 @@ class FileStore implements ObjectStore {
       const isLeftOut = (key: string) => except !== undefined && key.startsWith(except);
       const enter = (key: string) =>
         (`${key}/`.startsWith(prefix) || prefix.startsWith(`${key}/`)) && !isLeftOut(`${key}/`);
-      const closed = (found: ClosedFolder) => objects.push({ ...found, sizeBytes: 0 });
+      const closed = (found: InaccessibleDirectory) => objects.push({ ...found, sizeBytes: 0 });
       for await (const file of filesUnder(root.folder, { enter, closed, after })) {
         signal.throwIfAborted();
         const { key, name, sizeBytes } = file;
@@ -111,7 +111,7 @@ class FileStore implements ObjectStore {
     const doing = `write ${JSON.stringify(key)}`;
     const guard: Guard = (work) =>
       work.catch((error: unknown) => {
-        throw fileFault(error, this.place, doing);
+        throw fileStoreError(error, this.place, doing);
       });
     const { root, path, temporary } = await this.#attempt(doing, signal, () => this.#begin(key));
     const { file } = temporary;
@@ -159,7 +159,7 @@ class FileStore implements ObjectStore {
       return await retrying(work, { signal, mayPass });
     } catch (error) {
       signal.throwIfAborted();
-      throw fileFault(error, this.place, doing);
+      throw fileStoreError(error, this.place, doing);
     }
   }
 
@@ -211,7 +211,7 @@ class FileStore implements ObjectStore {
     if (this.#temporary.length === 0) return;
     const { mtimeMs: nowMs } = await file.stat();
     const known = this.#temporary;
-    this.#temporary = await removeLeftOvers(folder, known, nowMs).catch(() => known);
+    this.#temporary = await removeStaleTemporaryFiles(folder, known, nowMs).catch(() => known);
   }
 
   /** Throws if the disk was mounted or unmounted during a listing, which is then incomplete. */
@@ -239,7 +239,7 @@ interface Found {
  */
 async function discard({ file, path }: Temporary, root: FileRoot): Promise<void> {
   await file.close().catch(() => undefined);
-  await unlinkInAnyCase(path).catch(() => undefined);
+  await unlinkEventually(path).catch(() => undefined);
   await removeEmptyFolders(dirname(path), root.folder).catch(() => undefined);
 }
 
@@ -260,11 +260,11 @@ async function singleFile(path: string, { signal }: Bounds): Promise<SingleObjec
           return await readRegularFile(await realpath(path), { ...bounds, place, doing });
         } catch (error) {
           bounds.signal.throwIfAborted();
-          throw fileFault(error, place, doing);
+          throw fileStoreError(error, place, doing);
         }
       },
     };
   } catch (error) {
-    throw fileFault(error, place, doing);
+    throw fileStoreError(error, place, doing);
   }
 }

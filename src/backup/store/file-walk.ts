@@ -13,7 +13,7 @@ export interface FoundFile {
 }
 
 /** A directory that this process has no permission to read. */
-export interface ClosedFolder {
+export interface InaccessibleDirectory {
   /** Ends with `/`. */
   readonly key: string;
   readonly problem: string;
@@ -21,13 +21,13 @@ export interface ClosedFolder {
 
 interface Walk {
   readonly enter: (key: string) => boolean;
-  readonly closed?: (folder: ClosedFolder) => void;
+  readonly closed?: (folder: InaccessibleDirectory) => void;
   /** Only keys that sort after this one are visited. */
   readonly after?: string;
   readonly below?: string;
 }
 
-const LEFT_OVER_AFTER_MS = 24 * 60 * 60 * 1000;
+const STALE_TEMPORARY_MS = 24 * 60 * 60 * 1000;
 
 /**
  * Yields the regular files in `folder` and in the subdirectories that `enter` accepts. Symbolic
@@ -65,12 +65,12 @@ export function isTemporary({ name }: FoundFile): boolean {
  * belong to another running e2d. `nowMs` is the file system's own time, because a file server's
  * clock may differ.
  */
-export async function removeLeftOvers(
+export async function removeStaleTemporaryFiles(
   folder: string,
   temporary: readonly FoundFile[],
   nowMs: number,
 ): Promise<readonly FoundFile[]> {
-  const isLeft = ({ modifiedMs }: FoundFile) => modifiedMs <= nowMs - LEFT_OVER_AFTER_MS;
+  const isLeft = ({ modifiedMs }: FoundFile) => modifiedMs <= nowMs - STALE_TEMPORARY_MS;
   for (const { key } of temporary.filter(isLeft)) {
     const path = join(folder, key);
     await unlessGone(unlink(path), true);

@@ -48,14 +48,14 @@ export async function openTemporary(root: string, folders: readonly string[]): P
 }
 
 type Chown = (uid: number, gid: number) => Promise<void>;
-type GiveAway = (chown: Chown) => Promise<void>;
+type ChownToStoreOwner = (chown: Chown) => Promise<void>;
 
 /**
  * Returns a function that chowns new files to the owner of the backup store. Without it, the
  * service could not read a snapshot that root took manually. A file server that refuses the chown
  * manages its own users, so that error is ignored.
  */
-async function ownerOf(root: string): Promise<GiveAway> {
+async function ownerOf(root: string): Promise<ChownToStoreOwner> {
   if (process.geteuid?.() !== 0) return async () => undefined;
   const { uid, gid } = await stat(root);
   return async (chown) => {
@@ -69,7 +69,7 @@ async function ownerOf(root: string): Promise<GiveAway> {
 async function makeFolders(
   root: string,
   folders: readonly string[],
-  giveAway: GiveAway,
+  giveAway: ChownToStoreOwner,
 ): Promise<void> {
   let folder = root;
   for (const part of folders) {
@@ -103,7 +103,7 @@ export async function writeBody(
   const chunks = body[Symbol.asyncIterator]();
   let ended = false;
   let writing: Promise<void> = Promise.resolve();
-  const sync = new SteadySync(file);
+  const sync = new IncrementalSync(file);
   const checksum = new Checksum();
   let sizeBytes = 0;
   try {
@@ -134,13 +134,13 @@ export async function writeBody(
   }
 }
 
-const keepEveryBytes = 16 * 1024 * 1024;
+const syncEveryBytes = 16 * 1024 * 1024;
 
 /**
  * Syncs data and reads it back while more is being written. Otherwise gigabytes would pile up in
  * memory and be flushed at the end, blocking everything else on that disk.
  */
-class SteadySync {
+class IncrementalSync {
   readonly #file: OpenFile;
   readonly #reread: FileReread;
   #keeping: Promise<void> = Promise.resolve();
@@ -157,7 +157,7 @@ class SteadySync {
    * back.
    */
   async before(bytes: number): Promise<void> {
-    if (this.#written - this.#kept >= keepEveryBytes) {
+    if (this.#written - this.#kept >= syncEveryBytes) {
       await this.#keeping;
       this.#kept = this.#written;
       this.#keeping = this.#keep(this.#written);

@@ -20,7 +20,7 @@ const credentialsRemedy =
 /** The metadata key by which a writer recognizes its own object after a lost response. */
 const writerName = 'e2d-writer';
 /** The HTTP status for an accepted part that is not the last. */
-const goOn = 308;
+const resumeIncompleteStatus = 308;
 
 /**
  * Opens a Google Cloud Storage bucket without contacting the service. Only Google's auth library is
@@ -86,7 +86,8 @@ class GoogleBucket implements CloudService {
     for (const [name, value] of Object.entries(params)) {
       if (value !== undefined) url.searchParams.set(name, value);
     }
-    const validateStatus = (status: number) => (status >= 200 && status < 300) || status === goOn;
+    const validateStatus = (status: number) =>
+      (status >= 200 && status < 300) || status === resumeIncompleteStatus;
     return client.request<T>({ url, redirect: 'manual', retry: false, validateStatus, ...request });
   }
 
@@ -230,7 +231,7 @@ class NewGoogleObject implements NewObject {
     const headers = { 'content-range': range, 'content-type': 'application/octet-stream' };
     const { session: path } = this.#begun;
     const answer = await this.#bucket.ask({ method: 'PUT', path, headers, data, signal });
-    if (answer.status !== goOn) {
+    if (answer.status !== resumeIncompleteStatus) {
       this.#compare(objectSchema.parse(answer.data).md5Hash);
       return null;
     }

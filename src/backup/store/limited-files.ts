@@ -1,9 +1,9 @@
 import type { Stats } from 'node:fs';
 import * as files from 'node:fs/promises';
-import { CallLimits } from './call-limits.ts';
+import { FileCallLimiter } from './call-limits.ts';
 
 /** Shared by all backup stores, because their calls block the same process-wide thread pool. */
-const limits = new CallLimits();
+const limits = new FileCallLimiter();
 
 type FileCall = (...given: never[]) => Promise<unknown>;
 
@@ -26,7 +26,7 @@ export const stat = limited(files.stat);
 export const unlink = limited(files.unlink);
 
 /** Removes a file now, or as soon as the file system responds again. */
-export function unlinkInAnyCase(path: string): Promise<void> {
+export function unlinkEventually(path: string): Promise<void> {
   return limits.owe(() => files.unlink(path));
 }
 

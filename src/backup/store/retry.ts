@@ -33,12 +33,12 @@ export async function retrying<T>(work: () => Promise<T>, options: Retrying): Pr
     }
     const delay = delays.next(undefined);
     delays = delay;
-    await waitOut(delay.duration, signal);
+    await abortableDelay(delay.duration, signal);
   }
 }
 
 /** cockatiel's retry policy is not used, because it finishes its delay even after an abort. */
-async function waitOut(ms: number, signal: AbortSignal): Promise<void> {
+async function abortableDelay(ms: number, signal: AbortSignal): Promise<void> {
   try {
     await pause(ms, undefined, { signal });
   } catch (error) {

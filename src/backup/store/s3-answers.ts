@@ -14,7 +14,7 @@ export function limitAnswers(s3: S3): void {
     (next, { commandName }) =>
       async (args) => {
         const output = await next(args);
-        if (commandName !== 'GetObjectCommand') limitAnswer(output.response);
+        if (commandName !== 'GetObjectCommand') limitResponseBody(output.response);
         return output;
       },
     { step: 'deserialize', priority: 'low', name: 'limitAnswers' },
@@ -37,7 +37,7 @@ export function watchServerHeader(s3: S3, onServer: (server: string) => void): v
 }
 
 /** Makes a response body fail if it is too large. */
-export function limitAnswer(response: unknown): void {
+export function limitResponseBody(response: unknown): void {
   if (hasBody(response)) response.body = limited(response.body);
 }
 

@@ -1,5 +1,5 @@
 import { E2dError } from '../../errors/e2d-error.ts';
-import { readAwsFilesAnew } from './aws-files.ts';
+import { reloadAwsConfigFiles } from './aws-files.ts';
 import { type CredentialSource, RenewedCredentials } from './renewed-credentials.ts';
 import { failureOf } from './s3-errors.ts';
 import type { AccessKey, S3Settings } from './store-settings.ts';
@@ -73,7 +73,7 @@ async function assumedRole(sessionName: string, region: string): Promise<Credent
  */
 async function chain(): Promise<CredentialSource> {
   const { fromNodeProviderChain } = await import('@aws-sdk/credential-providers');
-  await readAwsFilesAnew();
+  await reloadAwsConfigFiles();
   return fromNodeProviderChain();
 }
 

@@ -4,7 +4,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { S3Bucket } from './s3-bucket.ts';
 import { failureOf, s3Error } from './s3-errors.ts';
 import { storeError } from './store-error.ts';
-import { type Answer, wholeObject } from './whole-object.ts';
+import { type Answer, resumableDownload } from './whole-object.ts';
 
 export interface Download {
   readonly bucket: S3Bucket;
@@ -43,7 +43,7 @@ export async function download(target: Download): Promise<Readable> {
     throw storeError('missing', act(target));
   }
   const resume = (offset: number, etag: string) => resumed(target, offset, etag);
-  return wholeObject(answerOf(output, target), { ...act(target), signal, resume });
+  return resumableDownload(answerOf(output, target), { ...act(target), signal, resume });
 }
 
 /** Requests the rest of the object. The ETag detects whether it was replaced. */

@@ -1,5 +1,5 @@
 import { E2dError } from '../../errors/e2d-error.ts';
-import { readAwsFilesAnew } from './aws-files.ts';
+import { reloadAwsConfigFiles } from './aws-files.ts';
 import type { S3Settings } from './store-settings.ts';
 import type { S3Location } from './store-url.ts';
 
@@ -8,7 +8,7 @@ const METADATA_TIMEOUT_MS = 1_000;
 
 async function fromChain(): Promise<string | null> {
   const { S3Client } = await import('@aws-sdk/client-s3');
-  await readAwsFilesAnew();
+  await reloadAwsConfigFiles();
   const client = new S3Client({});
   try {
     return await client.config.region();

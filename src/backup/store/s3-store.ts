@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { chainFolder } from '../../../machines/backup/chain.ts';
+import { changeLogDirectory } from '../../../machines/backup/chain.ts';
 import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
 import { listPages, type PageRequest } from './list-pages.ts';
 import type {
@@ -190,7 +190,7 @@ class S3Objects implements ObjectStore {
   /** Other tools may share the bucket, and their uploads may take days. */
   #isOfSnapshot(key = ''): boolean {
     const [folder = ''] = key.slice(this.#root.length).split('/');
-    return folder === chainFolder || parseSnapshotId(folder) !== null;
+    return folder === changeLogDirectory || parseSnapshotId(folder) !== null;
   }
 
   async #remove(Key: string, options: CallOptions): Promise<void> {

@@ -10,7 +10,7 @@ import { type FinalRequest, type NewS3Object, writeOnce, writerTag } from './s3-
  * The time limit for clean-up after a failure. The caller's signal cannot serve here, because it
  * may have aborted.
  */
-const AFTERMATH_MS = 10_000;
+const CLEANUP_TIMEOUT_MS = 10_000;
 
 /**
  * Uploads a body, in a single request if it fits in one part. The next part is filled while one is
@@ -101,7 +101,7 @@ async function begin(
 ): Promise<string> {
   const aftermath = new AbortController();
   const outlast = () => {
-    setTimeout(() => aftermath.abort(), AFTERMATH_MS).unref();
+    setTimeout(() => aftermath.abort(), CLEANUP_TIMEOUT_MS).unref();
   };
   signal.addEventListener('abort', outlast, { once: true });
   const Metadata = { [writerTag]: writer };
@@ -127,6 +127,6 @@ async function begin(
 /** Aborts a multipart upload. If that fails, `S3Store.cleanUp` removes it after a day. */
 async function takeBack(bucket: S3Bucket, Key: string, UploadId: string): Promise<void> {
   const upload = { Bucket: bucket.name, Key, UploadId };
-  const options = { abortSignal: deadline(AFTERMATH_MS) };
+  const options = { abortSignal: deadline(CLEANUP_TIMEOUT_MS) };
   await bucket.s3.abortMultipartUpload(upload, options).catch(() => {});
 }

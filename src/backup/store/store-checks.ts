@@ -5,7 +5,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { hasOneWinner } from './conditional-writes.ts';
 import type { Bounds, ListBounds, ObjectStore } from './object-store.ts';
 import { partBytesFor } from './parts.ts';
-import { isAlreadyThere } from './store-error.ts';
+import { isAlreadyExistsError } from './store-error.ts';
 
 export interface TestArea {
   readonly objects: ObjectStore;
@@ -119,7 +119,7 @@ async function checkConditionalWrite(area: TestArea): Promise<string | null> {
   const bodies = ['one', 'two', 'three'].map((text) => Buffer.from(text));
   const results = await Promise.allSettled(bodies.map((body) => write(area, key, body)));
   for (const result of results) {
-    if (result.status === 'rejected' && !isAlreadyThere(result.reason)) throw result.reason;
+    if (result.status === 'rejected' && !isAlreadyExistsError(result.reason)) throw result.reason;
   }
   const winners = bodies.filter((_, at) => results[at]?.status === 'fulfilled');
   if (winners.length !== 1) return `${winners.length} writers created the same object.`;

@@ -89,6 +89,6 @@ export function refuseReplacing(key: string, place: string): void {
 }
 
 /** Tells whether a `create` failed because the key exists. */
-export function isAlreadyThere(error: unknown): boolean {
+export function isAlreadyExistsError(error: unknown): boolean {
   return error instanceof E2dError && error.code === problems.exists.code;
 }

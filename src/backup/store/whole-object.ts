@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { storeError } from './store-error.ts';
 
 /** The maximum number of times that a download is resumed after a broken connection. */
-const mostResumes = 8;
+const maxResumes = 8;
 /** The idle timeout of a download. */
 const silenceMs = 60_000;
 
@@ -24,7 +24,7 @@ export interface Resuming {
 }
 
 /** Reads an object to its end. When the connection breaks, the download is resumed. */
-export function wholeObject(first: Answer, resuming: Resuming): Readable {
+export function resumableDownload(first: Answer, resuming: Resuming): Readable {
   return Readable.from(piecesOf(first, resuming), { objectMode: false });
 }
 
@@ -46,7 +46,7 @@ async function* piecesOf(first: Answer, resuming: Resuming): AsyncGenerator<Uint
       body.destroy();
     }
     signal.throwIfAborted();
-    if (first.version === null || resumes >= mostResumes) {
+    if (first.version === null || resumes >= maxResumes) {
       const detail = `the connection broke after ${offset} of ${first.sizeBytes ?? '?'} bytes`;
       throw storeError('unreachable', { ...act, cause: broke, detail });
     }

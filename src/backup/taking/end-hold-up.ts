@@ -1,11 +1,11 @@
 import { systemClock } from '../../clock/clock.ts';
-import { startLooking } from '../../clock/keep-looking.ts';
+import { startPolling } from '../../clock/keep-looking.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { SnapshotSource } from './snapshot-source.ts';
 
 const lookEveryMs = 5_000;
 /** A single unanswered probe may just be a slow disk. */
-const silentLooks = 2;
+const maxUnansweredProbes = 2;
 /**
  * The minimum that a backup store must accept in ten minutes. A link slower than a modem would need
  * a day for a few GiB. Meanwhile etcd cannot reuse freed pages, so its database grows. Any link
@@ -14,7 +14,7 @@ const silentLooks = 2;
 const leastBytes = 16 * 1024 * 1024;
 const spanMs = 10 * 60_000;
 
-export interface HoldUp {
+export interface StallGuardOptions {
   readonly source: Pick<SnapshotSource, 'isSilent'>;
   /** The destination backup store or file, for display. */
   readonly place: string;
@@ -29,16 +29,17 @@ export interface HoldUp {
  * end and serves no requests meanwhile. Monitoring starts immediately, because the backup store may
  * never start reading.
  */
-export function endingHoldUps(
+export function withStallGuard(
   chunks: AsyncIterable<Uint8Array>,
-  { source, place, signal, giveUp }: HoldUp,
+  { source, place, signal, giveUp }: StallGuardOptions,
 ): AsyncIterable<Uint8Array> {
   const taken = { bytes: 0 };
   let silent = 0;
   let span = { sinceMs: systemClock.nowMs(), fromBytes: 0 };
   const look = async (ending: AbortSignal) => {
     silent = (await source.isSilent({ signal: ending })) ? silent + 1 : 0;
-    if (silent >= silentLooks) giveUp(tooSlow(place, 'etcd answers nobody until it is through'));
+    if (silent >= maxUnansweredProbes)
+      giveUp(tooSlow(place, 'etcd answers nobody until it is through'));
     if (systemClock.nowMs() - span.sinceMs < spanMs) return lookEveryMs;
     const bytes = taken.bytes - span.fromBytes;
     const mib = Math.floor(bytes / 1024 ** 2);
@@ -46,7 +47,7 @@ export function endingHoldUps(
     span = { sinceMs: systemClock.nowMs(), fromBytes: taken.bytes };
     return lookEveryMs;
   };
-  const { stop } = startLooking(look, { clock: systemClock, firstAfterMs: lookEveryMs });
+  const { stop } = startPolling(look, { clock: systemClock, firstAfterMs: lookEveryMs });
   signal.addEventListener('abort', stop, { once: true });
   return passing(chunks, taken, stop);
 }

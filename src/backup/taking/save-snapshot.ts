@@ -5,13 +5,13 @@ import type { Member } from '../../../machines/facts.ts';
 import { anySignal, deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { renderBackupMeta } from '../catalogue/backup-meta.ts';
-import { type Begun, begunKey, dataKey, metaKey, recordKey } from '../catalogue/layout.ts';
+import { type Begun, dataKey, metaKey, recordKey, uploadMarkerKey } from '../catalogue/layout.ts';
 import { corrupt } from '../formats/format-errors.ts';
 import { type PackSummary, packSnapshot } from '../formats/pack-snapshot.ts';
 import { PassingBytes } from '../formats/passing-bytes.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, OpenStore } from '../store/object-store.ts';
-import { endingHoldUps } from './end-hold-up.ts';
+import { withStallGuard } from './end-hold-up.ts';
 import {
   counted,
   type OnProgress,
@@ -143,7 +143,7 @@ async function uploadAll(upload: Upload, facts: Facts, work: Work): Promise<Snap
   const { id, takenAtMs, members, status } = facts;
   const { lineage } = options.describe;
   const begun: Begun = { lineage, begunAt: utcSeconds(takenAtMs) };
-  await upload.create(begunKey(id), textBody(json(begun)), bounds);
+  await upload.create(uploadMarkerKey(id), textBody(json(begun)), bounds);
   const packed = await uploadData(upload, id, work);
   const record = recordOf(facts, packed, options);
   await upload.create(recordKey(id), textBody(json(record)), bounds);
@@ -162,7 +162,7 @@ async function uploadData(upload: Upload, id: string, work: Work): Promise<PackS
   const { giveUp, bounds } = work;
   const { totalBytes, chunks } = await source.stream(bounds);
   const { place } = store.objects;
-  const passed = endingHoldUps(chunks, { source, place, giveUp, ...bounds });
+  const passed = withStallGuard(chunks, { source, place, giveUp, ...bounds });
   const content = counted(passed, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
@@ -251,12 +251,12 @@ class Upload {
    * object.
    */
   readonly #attempted: string[] = [];
-  readonly #begunKey: string;
+  readonly #uploadMarkerKey: string;
 
   constructor({ store, onLeftBehind }: SaveSnapshotOptions, id: string) {
     this.#objects = store.objects;
     this.#onLeftBehind = onLeftBehind;
-    this.#begunKey = begunKey(id);
+    this.#uploadMarkerKey = uploadMarkerKey(id);
   }
 
   async create(key: string, body: AsyncIterable<Uint8Array>, bounds: Bounds): Promise<boolean> {
@@ -288,7 +288,7 @@ class Upload {
   #isAnothers(problem: unknown): boolean {
     const [latest] = this.#attempted;
     const exists = problem instanceof E2dError && problem.code === 'E2D_STORE_EXISTS';
-    return exists && latest === this.#begunKey;
+    return exists && latest === this.#uploadMarkerKey;
   }
 }
 

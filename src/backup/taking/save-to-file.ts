@@ -6,7 +6,7 @@ import { packSnapshot } from '../formats/pack-snapshot.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import { Checksum } from '../store/checksum.ts';
 import { FileReread } from '../store/file-reread.ts';
-import { endingHoldUps, type HoldUp } from './end-hold-up.ts';
+import { type StallGuardOptions, withStallGuard } from './end-hold-up.ts';
 import { counted, type OnProgress, type SnapshotSource } from './snapshot-source.ts';
 
 export interface SaveToFileOptions {
@@ -70,10 +70,10 @@ interface Written extends Pick<SavedFile, 'sizeBytes' | 'sha256'> {
 async function write(
   file: PrivateFile,
   { source, path: place, compression, onProgress }: SaveToFileOptions,
-  bounds: Pick<HoldUp, 'signal' | 'giveUp'>,
+  bounds: Pick<StallGuardOptions, 'signal' | 'giveUp'>,
 ): Promise<Written> {
   const { totalBytes, chunks } = await source.stream(bounds);
-  const passed = endingHoldUps(chunks, { source, place, ...bounds });
+  const passed = withStallGuard(chunks, { source, place, ...bounds });
   const content = counted(passed, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { nextMove, type RotationMove } from '../../../machines/certificates/next-move.ts';
 import {
-  isBeyondReturn,
+  isPastRotationAbort,
   isUnderWay,
   type RotationPhase,
 } from '../../../machines/certificates/progress.ts';
@@ -14,7 +14,7 @@ import {
   type RotationRegister,
   readRotationRegister,
 } from '../../etcd/pki/rotation-register.ts';
-import { isWarranted, warrantFor } from '../../etcd/pki/warrant.ts';
+import { isSignedByOldCa, signRotation } from '../../etcd/pki/warrant.ts';
 import type { Authority, KeyPair } from '../../pki/authority.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import { trustOf } from './read-progress.ts';
@@ -127,7 +127,7 @@ export async function abortRotation(
     return false;
   }
   const beyond = progressOf({ ...view, rotation }, now())
-    .filter(({ standing }) => standing !== null && isBeyondReturn(standing))
+    .filter(({ standing }) => standing !== null && isPastRotationAbort(standing))
     .map(({ name }) => name);
   if (beyond.length > 0) {
     refuse([
@@ -165,8 +165,8 @@ function written({ x509, fingerprint }: Named): Rotation['old'] {
 function warranted(change: Pick<Rotation, 'id' | 'old' | 'new'>, key: string): string {
   const remedy = 'Name its private key (PEM) with --old-ca-key.';
   try {
-    const warrant = warrantFor(change, key);
-    if (isWarranted({ ...change, warrant })) return warrant;
+    const warrant = signRotation(change, key);
+    if (isSignedByOldCa({ ...change, warrant })) return warrant;
   } catch {
     throw refusal('The private key of the old authority cannot be read.', remedy);
   }

@@ -2,15 +2,15 @@ import { isDeepStrictEqual } from 'node:util';
 import { BehaviorSubject, type Observable } from 'rxjs';
 import type { RotationWork } from '../../../machines/certificates/facts.ts';
 import {
-  isBroughtBack,
-  isRidOfOther,
+  hasDroppedOutgoingCa,
+  isDroppedCaBack,
   type RotationDemand,
   rotationDemand,
   rotationWork,
 } from '../../../machines/certificates/progress.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { keepLooking } from '../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../clock/keep-looking.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { Rotation, RotationReport } from '../../etcd/pki/rotation.ts';
@@ -85,7 +85,7 @@ export class RotationFollower {
       await this.#lookSafely(signal);
       return this.#demand$.value === null ? idleMs : busyMs;
     };
-    return keepLooking(look, this.#parts.clock, signal);
+    return pollUntilAborted(look, this.#parts.clock, signal);
   }
 
   stop(): void {
@@ -160,8 +160,8 @@ export class RotationFollower {
       hasFinished: this.#finished === rotation.id,
       isReissued: isTakingDue && certificates.some(isReissued),
     };
-    const isBack = isBroughtBack(rotation.phase, mine, part);
-    if (isBack && !this.#isBackTold) this.#parts.log.warn(broughtBack(rotation, files));
+    const isBack = isDroppedCaBack(rotation.phase, mine, part);
+    if (isBack && !this.#isBackTold) this.#parts.log.warn(retiredCaWarning(rotation, files));
     this.#isBackTold = isBack;
     return rotationDemand(rotation.phase, mine, part);
   }
@@ -172,7 +172,7 @@ export class RotationFollower {
     if (rotation === null) this.#problems = [];
     const isFinished =
       rotation !== null &&
-      isRidOfOther(rotation.phase, readProgress({ ...facts, etcd: null }, rotation));
+      hasDroppedOutgoingCa(rotation.phase, readProgress({ ...facts, etcd: null }, rotation));
     const finished = isFinished ? rotation.id : this.#finished;
     const report = {
       node: me.name,
@@ -216,7 +216,7 @@ export class RotationFollower {
   }
 }
 
-function broughtBack({ phase, ...rotation }: Rotation, { trusted }: NodeFiles): string {
+function retiredCaWarning({ phase, ...rotation }: Rotation, { trusted }: NodeFiles): string {
   const gone = phase === 'done' ? rotation.old : rotation.new;
   return (
     `The authority ${gone.fingerprint}, which the cluster has given up, is back in ` +

@@ -75,13 +75,13 @@ async function lookAt(
   if (issuerOf(content, rotation) !== 'new') return 'what was issued is not of the new authority';
   const isOfKey = after.x509.checkPrivateKey(createPrivateKey(await access.read(keyFile)));
   if (!isOfKey) return `what was issued is not for the key ${keyFile}`;
-  if (!saysTheSame(before, after)) return 'what was issued has other names or usages';
+  if (!hasSameNamesAndUsages(before, after)) return 'what was issued has other names or usages';
   const isCurrent =
     after.notAfter > now && after.notBefore.getTime() <= now.getTime() + clockSkewMs;
   return isCurrent ? { content } : 'what was issued is not valid now';
 }
 
-function saysTheSame(before: Certificate, after: Certificate): boolean {
+function hasSameNamesAndUsages(before: Certificate, after: Certificate): boolean {
   const said = ({ subject, x509, usages }: Certificate) =>
     JSON.stringify([subject, x509.subjectAltName ?? '', x509.keyUsage ?? null, usages]);
   return said(before) === said(after);

@@ -1,13 +1,13 @@
 import { endpointTls } from '../../certificates/tls.ts';
 import { thisMachine } from '../../config/host-environment.ts';
-import { harmlessLines } from '../../errors/shown.ts';
+import { sanitizeLines } from '../../errors/shown.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { type ClusterSight, lookAtCluster } from '../../etcd/membership/hand-over.ts';
+import { type ClusterObservation, probeCluster } from '../../etcd/membership/hand-over.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
-import { askHere } from '../client/ask-reports.ts';
+import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';
 import { untilStopped } from '../session.ts';
@@ -32,7 +32,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const plan = await planAdoption(invocation, thisMachine(), signal);
     const { terminal } = invocation;
     const { unit, isOurs } = plan;
-    if (isOurs || (await askHere(plan.config.stateDir)) !== null) {
+    if (isOurs || (await askLocalStatus(plan.config.stateDir)) !== null) {
       if (unit !== null && isOurs) await startService({ ...plan, unit }, signal);
       terminal.out(`An e2d looks after ${plan.config.name} already: see "e2d status".\n`);
       return 0;
@@ -42,9 +42,9 @@ export async function run(invocation: Invocation): Promise<number> {
     try {
       const own = endpoints.at(clientUrlOf(plan.found));
       const isRunning = plan.found.pid !== null;
-      const look = () => lookAtCluster({ own, endpoints }, signal);
+      const look = () => probeCluster({ own, endpoints }, signal);
       const seen = isRunning ? await look() : null;
-      terminal.out(harmlessLines(renderPlan(plan, seen)));
+      terminal.out(sanitizeLines(renderPlan(plan, seen)));
       if (seen !== null) refuseWithoutMargin(plan.config.name ?? '', seen);
       const running = isRunning ? await own.status({ signal, timeoutMs: 5_000 }) : null;
       enforcePreflight(await checkAdoption(plan, { running, terminal, signal }), terminal.err);
@@ -52,7 +52,7 @@ export async function run(invocation: Invocation): Promise<number> {
       await askFor(plan, invocation, signal);
       const anew = endpoints.at(plan.config.urls.clientAdvertise);
       await adopt(plan, { own, anew, seen, look, signal });
-      terminal.out(harmlessLines(renderDone(plan, seen)));
+      terminal.out(sanitizeLines(renderDone(plan, seen)));
       return 0;
     } finally {
       endpoints.close();
@@ -70,7 +70,7 @@ async function askFor(
   await confirm({
     sentence: `e2d looks after ${name} from then on.`,
     word: name,
-    command: callWith('--yes', invocation),
+    command: commandLineWith('--yes', invocation),
     terminal: invocation.terminal,
     signal,
   });
@@ -86,9 +86,9 @@ interface Adopting {
   /** The same member after e2d has restarted it, possibly at another address. */
   readonly anew: EtcdEndpoint;
   /** Null if etcd is not running. */
-  readonly seen: ClusterSight | null;
+  readonly seen: ClusterObservation | null;
   /** Probes the cluster again. */
-  readonly look: () => Promise<ClusterSight>;
+  readonly look: () => Promise<ClusterObservation>;
   readonly signal: AbortSignal;
 }
 

@@ -1,7 +1,7 @@
 import { file, matching, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
-import { ownEtcd, pick, store, tls, whichNode } from '../common-flags.ts';
+import { nodeSelectionFlags, ownEtcd, pick, store, tls } from '../common-flags.ts';
 
 const unitName = matching(/^[A-Za-z0-9][A-Za-z0-9:_.@-]{0,200}$/, 'the name of a unit', 'NAME');
 const asked = {
@@ -20,7 +20,7 @@ export const adoptCommands: readonly Command[] = [
         group: 'Node',
         help: 'the static pod by which the kubelet starts it, where e2d does not find that itself',
       }),
-      ...whichNode,
+      ...nodeSelectionFlags,
       ...pick('name', 'host', 'client-addr', 'gossip-addr', 'gossip-label', 'bootstrap-addrs'),
       ...tls,
       ...pick('ca-key', 'gossip-key-file', 'etcd-bin-dir', 'etcd-cache-dir', 'etcd-version'),
@@ -50,7 +50,7 @@ export const adoptCommands: readonly Command[] = [
         group: 'Cluster',
         help: 'remove what e2d has written into etcd; for the last node of the cluster',
       }),
-      ...whichNode,
+      ...nodeSelectionFlags,
       ...ownEtcd,
     },
     examples: [

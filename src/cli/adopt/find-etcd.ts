@@ -1,10 +1,10 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { runTool } from '../../backup/restore/offline/run-tool.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
-import { surveyDataDir } from '../../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../etcd/data-dir/own-data.ts';
 import { readPublishedUrls } from '../../etcd/data-dir/published-urls.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 import { allPids, readCommandLine, readProcessLink } from '../../etcd/process/proc.ts';
@@ -35,14 +35,14 @@ export async function findEtcdHere(dataDir: string | null): Promise<FoundEtcd | 
   // A failure to inspect a process matters only if the wanted etcd is not found.
   const failed = looks.find((look) => look.status === 'rejected');
   if (dataDir !== null) {
-    const folder = await memberFolderIn(dataDir);
+    const folder = await memberDirectoryIn(dataDir);
     const found = running.find((one) => one.dataDir === folder);
     return found ?? stoppedEtcd(folder, failed?.reason);
   }
   const [found = null, ...others] = running;
   if (found === null && failed !== undefined) throw failed.reason;
   if (others.length === 0) return found;
-  const places = inSeries(running.map((one) => one.dataDir));
+  const places = joinWithAnd(running.map((one) => one.dataDir));
   throw refused(`several run here, on ${places}`, 'Name the one that is meant with --data-dir.');
 }
 
@@ -54,13 +54,13 @@ async function runningEtcd(pid: number): Promise<FoundEtcd | null> {
   const flags = new Map(started);
   for (const flag of pathFlags) {
     const path = flags.get(flag);
-    if (path !== undefined) flags.set(flag, await pathHere(pid, path));
+    if (path !== undefined) flags.set(flag, await hostPathOf(pid, path));
   }
   return { pid, flags, dataDir: flags.get('data-dir') ?? '' };
 }
 
 /** Translates a path of a process, which may run in a container, to the path on the host. */
-async function pathHere(pid: number, path: string): Promise<string> {
+async function hostPathOf(pid: number, path: string): Promise<string> {
   const there = resolve((await readProcessLink(pid, 'cwd')) ?? '/', path);
   const wanted = await stat(`/proc/${pid}/root${there}`).catch(() => null);
   // etcd-manager mounts the host's file system at /rootfs.
@@ -78,7 +78,7 @@ async function pathHere(pid: number, path: string): Promise<string> {
  * Returns the directory that holds the member's data: `dataDir` itself, or the subdirectory that
  * etcd-manager uses for its current cluster.
  */
-async function memberFolderIn(dataDir: string): Promise<string> {
+async function memberDirectoryIn(dataDir: string): Promise<string> {
   const tokens = await readdir(join(dataDir, 'data')).catch(() => []);
   const [token, ...others] = tokens;
   const isManagers = (await stat(join(dataDir, 'state')).catch(() => null)) !== null;
@@ -118,7 +118,7 @@ async function isLocked(path: string): Promise<boolean> {
 
 /** Reads the member list from one member's data. Throws `E2D_ADOPT_REFUSED`. */
 export async function clusterInData(dataDir: string): Promise<OwnCluster> {
-  const { data } = await surveyDataDir(dataDir);
+  const { data } = await inspectDataDir(dataDir);
   const database = join(dataDir, 'member', 'snap', 'db');
   const members = await readDatabaseMembers(database).catch(() => []);
   const owner = await readOwner(join(dataDir, 'member', 'wal')).catch(() => null);

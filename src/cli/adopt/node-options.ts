@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import type { Member } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
-import { isEverybodys, memberName } from '../../../machines/quorum.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
+import { isLoopbackPeerUrl, memberName } from '../../../machines/quorum.ts';
 import { hostPort, isUnspecified } from '../../config/address.ts';
 import type { OptionName } from '../../config/options.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -28,8 +28,8 @@ const sizes = [1, 3, 5, 7];
  */
 export function nodeOptions(flags: StartedFlags, cluster: OwnCluster): NodeOptions {
   const { own, members } = cluster;
-  refuseUnfitFlags(flags);
-  refuseUnfitMembers(cluster);
+  refuseUnsupportedFlags(flags);
+  refuseUnsupportedMembers(cluster);
   const host = hostOf(own.peerUrls[0] ?? '');
   const size = sizes.find((one) => one >= members.length);
   if (size === undefined)
@@ -63,7 +63,7 @@ function listener(advertised: string, listens = '', host: string): string {
   const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
   const told = hostOf(advertised);
   // An address that only works on this machine is replaced with the host of the peer URL.
-  if (told !== host && !isEverybodys(advertised)) return hostPort(told, port);
+  if (told !== host && !isLoopbackPeerUrl(advertised)) return hostPort(told, port);
   const everywhere = listens
     .split(',')
     .filter((url) => URL.canParse(url))
@@ -106,7 +106,7 @@ function extraFlags(flags: StartedFlags): readonly string[] {
   );
 }
 
-function refuseUnfitFlags(flags: StartedFlags): void {
+function refuseUnsupportedFlags(flags: StartedFlags): void {
   const dataDir = flags.get('data-dir') ?? '';
   const wal = flags.get('wal-dir');
   const ownWal = join(dataDir, 'member', 'wal');
@@ -132,9 +132,9 @@ function refuseUnfitFlags(flags: StartedFlags): void {
   }
 }
 
-function refuseUnfitMembers({ own, members }: OwnCluster): void {
+function refuseUnsupportedMembers({ own, members }: OwnCluster): void {
   if (members.length === 1) return;
-  const hidden = members.find(({ peerUrls }) => peerUrls.every(isEverybodys));
+  const hidden = members.find(({ peerUrls }) => peerUrls.every(isLoopbackPeerUrl));
   if (hidden !== undefined) {
     throw refused(
       `member ${memberName(hidden)} is listed at ${hidden.peerUrls.join()}, where only its own machine finds it`,
@@ -146,7 +146,7 @@ function refuseUnfitMembers({ own, members }: OwnCluster): void {
     .map(({ peerUrls }) => peerUrls[0] ?? '');
   if (alike.length === 1) return;
   throw refused(
-    `the members at ${inSeries(alike)} have the same name, "${own.name}"`,
+    `the members at ${joinWithAnd(alike)} have the same name, "${own.name}"`,
     'Restart one of them after the other with a --name of its own: its data and its member stay.',
   );
 }
@@ -169,6 +169,6 @@ export function refused(why: string, remedy: string): E2dError {
 }
 
 /** Returns the usual path of the CA key, next to the CA certificate. It may not exist. */
-export function keyBeside(caCert: string): string {
+export function defaultCaKeyPath(caCert: string): string {
   return join(dirname(caCert), 'ca.key');
 }

@@ -12,7 +12,7 @@ import { hasSystemd, propertyOf, systemctl } from '../systemd/systemctl.ts';
 import { refused } from './node-options.ts';
 
 /** `ProtectHome` and `PrivateTmp` hide these directories from the service. */
-const hiddenFolders = ['/root', '/home', '/run/user', '/tmp', '/var/tmp'];
+const hiddenDirectories = ['/root', '/home', '/run/user', '/tmp', '/var/tmp'];
 
 /**
  * Throws `E2D_ADOPT_REFUSED` if one of the node's paths is hidden from its service. The service
@@ -28,7 +28,7 @@ export async function refuseHidden({
   const files = pairs.flatMap(({ certFile, keyFile }) => [certFile, keyFile]);
   for (const path of [dataDir, ...authorities, ...files]) {
     const place = await realpath(path).catch(() => path);
-    const folder = hiddenFolders.find((one) => place.startsWith(`${one}/`));
+    const folder = hiddenDirectories.find((one) => place.startsWith(`${one}/`));
     if (folder === undefined) continue;
     throw refused(
       `it uses ${path}, and the service of e2d sees nothing that is in ${folder}`,
@@ -68,7 +68,7 @@ CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_FOWNER
 `;
 
 /** Returns a systemd drop-in that runs e2d as the owner of the data, with write access to it. */
-export function settingsOfService(
+export function serviceDropIn(
   { dataDir, tls, caKeyFile }: Pick<NodeConfig, 'dataDir' | 'tls' | 'caKeyFile'>,
   { uid, gid, groups }: Credentials,
 ): string {
@@ -87,7 +87,7 @@ ReadWritePaths=${[...written].map((path) => `"-${path}"`).join(' ')}
 `;
 }
 
-/** Installs the drop-in from `settingsOfService`. */
+/** Installs the drop-in from `serviceDropIn`. */
 export async function setUpService(
   unit: string,
   { config, owner, file }: { config: NodeConfig; owner: Credentials; file: string },
@@ -99,7 +99,7 @@ export async function setUpService(
   await mkdir(folder, { recursive: true, mode: 0o755 });
   const path = `${folder}/adopted.conf`;
   const groups = [...new Set([...owner.groups, gid])].filter((one) => one !== 0);
-  await writeFileAtomically(path, settingsOfService(config, { ...owner, groups }));
+  await writeFileAtomically(path, serviceDropIn(config, { ...owner, groups }));
   await chmod(path, 0o644);
   await systemctl(['daemon-reload'], signal);
 }

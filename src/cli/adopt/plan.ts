@@ -8,9 +8,9 @@ import type { HostEnvironment } from '../../config/host-environment.ts';
 import { loadConfig } from '../../config/load-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { findOption, type OptionName, optionOf } from '../../config/options.ts';
-import { whereabouts } from '../../config/own-file.ts';
+import { nodeSelectorOptions } from '../../config/own-file.ts';
 import { fromVariables } from '../../config/variables.ts';
-import { surveyDataDir } from '../../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../etcd/data-dir/own-data.ts';
 import { flagValue } from '../../etcd/process/adopt.ts';
 import {
   type Credentials,
@@ -24,7 +24,7 @@ import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 import { clusterInData, type FoundEtcd, findEtcdHere } from './find-etcd.ts';
 import {
-  keyBeside,
+  defaultCaKeyPath,
   type NodeOptions,
   nodeOptions,
   refused,
@@ -67,7 +67,7 @@ export async function planAdoption(
   environment: HostEnvironment,
   signal: AbortSignal,
 ): Promise<AdoptionPlan> {
-  const { file, before, known, named } = await fileMeant(invocation, environment);
+  const { file, before, known, named } = await readSelectedConfigFile(invocation, environment);
   const found = await findEtcdHere(named);
   if (found === null) {
     throw refused('none runs on this machine', 'Name its data dir with --data-dir.');
@@ -83,8 +83,8 @@ export async function planAdoption(
   const cluster = await clusterInData(dataDir);
   const options = {
     ...nodeOptions(found.flags, cluster),
-    ...(await keyOfAuthority(found)),
-    ...(await placesOfEtcd(found, unit)),
+    ...(await caKeyOption(found)),
+    ...(await etcdBinaryOptions(found, unit)),
     ...givenOptions(invocation, environment),
   };
   const text = withOptions(before, options, restartCommand(file, unit));
@@ -127,7 +127,7 @@ async function ownerOf({ pid, dataDir }: FoundEtcd): Promise<Credentials> {
   return { uid, gid, groups: [] };
 }
 
-interface FileMeant {
+interface SelectedConfigFile {
   readonly file: string;
   /** The current text of the file, or null if it does not exist yet. */
   readonly before: string | null;
@@ -138,10 +138,10 @@ interface FileMeant {
 }
 
 /** Returns the node's config file, its text, and the data directory to adopt. */
-async function fileMeant(
+async function readSelectedConfigFile(
   { command, flags }: Invocation,
   { env, cwd }: HostEnvironment,
-): Promise<FileMeant> {
+): Promise<SelectedConfigFile> {
   const findings = openFindings();
   const variables = fromVariables(env, findings);
   const file = configFileOf({ flags }, { env, cwd });
@@ -151,7 +151,7 @@ async function fileMeant(
   const written = before === null ? [] : fromFile(file, before, ofFile);
   if (ofFile.problems.length > 0) throw badConfig(ofFile, helpOf(command));
   const told = written.find(({ option }) => option === 'data-dir')?.text;
-  const hasData = told !== undefined && (await surveyDataDir(told)).data.kind === 'readable';
+  const hasData = told !== undefined && (await inspectDataDir(told)).data.kind === 'readable';
   const known = hasData ? told : null;
   // An interrupted adoption continues with the same data directory.
   return { file, before, known, named: given === undefined ? known : resolve(cwd, given) };
@@ -160,7 +160,8 @@ async function fileMeant(
 /** Returns the node options that were passed on the command line. */
 function givenOptions({ flags }: Invocation, { cwd }: HostEnvironment): NodeOptions {
   const ofNode = flags.given.filter(
-    ({ option }) => findOption(option) === option && ![...whereabouts, 'verbose'].includes(option),
+    ({ option }) =>
+      findOption(option) === option && ![...nodeSelectorOptions, 'verbose'].includes(option),
   );
   // Paths must be absolute, because the service has another working directory.
   const isPath = (option: string) => optionOf(option as OptionName).kind.completes !== undefined;
@@ -170,10 +171,10 @@ function givenOptions({ flags }: Invocation, { cwd }: HostEnvironment): NodeOpti
 }
 
 /** kubeadm keeps the CA key next to the CA certificate. */
-async function keyOfAuthority({ flags }: FoundEtcd): Promise<NodeOptions> {
+async function caKeyOption({ flags }: FoundEtcd): Promise<NodeOptions> {
   const authority = flags.get('trusted-ca-file');
   if (authority === undefined || authority !== flags.get('peer-trusted-ca-file')) return {};
-  const key = keyBeside(authority);
+  const key = defaultCaKeyPath(authority);
   const isThere = await stat(key).then(
     () => true,
     () => false,
@@ -182,7 +183,7 @@ async function keyOfAuthority({ flags }: FoundEtcd): Promise<NodeOptions> {
 }
 
 /** Directories where the service finds etcd without `--etcd-bin-dir`. */
-const usualFolders = [
+const standardBinDirectories = [
   '/usr/local/sbin',
   '/usr/local/bin',
   '/usr/sbin',
@@ -192,11 +193,11 @@ const usualFolders = [
 ];
 
 /** Returns the options that tell e2d where the etcd binary is, or where it may install one. */
-async function placesOfEtcd({ pid }: FoundEtcd, unit: string | null): Promise<NodeOptions> {
+async function etcdBinaryOptions({ pid }: FoundEtcd, unit: string | null): Promise<NodeOptions> {
   const cache = unit === null ? {} : { 'etcd-cache-dir': '/var/cache/e2d' };
   const program = pid === null ? null : await readProcessLink(pid, 'exe');
   const folder = dirname(program ?? '/usr/bin/etcd');
-  if (usualFolders.includes(folder)) return cache;
+  if (standardBinDirectories.includes(folder)) return cache;
   // A binary inside a container is not accessible from the host.
   const isHere = await access(join(folder, 'etcdctl')).then(
     () => true,

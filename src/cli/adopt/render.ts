@@ -1,14 +1,14 @@
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { options as known, type OptionName, optionOf } from '../../config/options.ts';
-import type { ClusterSight } from '../../etcd/membership/hand-over.ts';
+import type { ClusterObservation } from '../../etcd/membership/hand-over.ts';
 import { countOf } from '../output/amounts.ts';
 import { startCommand } from './own-service.ts';
 import type { AdoptionPlan } from './plan.ts';
-import { keptManifest } from './take-over.ts';
+import { disabledManifestPath } from './take-over.ts';
 
 /** Describes the etcd that was found and the adoption steps. `seen` is null if etcd is stopped. */
-export function renderPlan(plan: AdoptionPlan, seen: ClusterSight | null): string {
+export function renderPlan(plan: AdoptionPlan, seen: ClusterObservation | null): string {
   const { config, found, options, file } = plan;
   const runs = found.pid === null ? 'does not run' : `runs as process ${found.pid}`;
   const set = Object.entries(options).map(
@@ -16,7 +16,7 @@ export function renderPlan(plan: AdoptionPlan, seen: ClusterSight | null): strin
   );
   const [first, ...others] = stepsOf(plan);
   return [
-    `etcd ${config.name} ${runs}, with its data in ${found.dataDir}${keeperOf(plan)}.`,
+    `etcd ${config.name} ${runs}, with its data in ${found.dataDir}${describeSupervisor(plan)}.`,
     seen === null ? unknownFlags(plan) : clusterInWords(seen),
     '',
     'To have e2d look after it:',
@@ -41,7 +41,7 @@ function shown(name: string, values: readonly string[]): string {
   return told.join(' ');
 }
 
-function keeperOf({ supervisor }: AdoptionPlan): string {
+function describeSupervisor({ supervisor }: AdoptionPlan): string {
   switch (supervisor.kind) {
     case 'unit':
       return `; ${supervisor.name} starts it`;
@@ -52,9 +52,9 @@ function keeperOf({ supervisor }: AdoptionPlan): string {
   }
 }
 
-function clusterInWords({ members, statuses }: ClusterSight): string {
+function clusterInWords({ members, statuses }: ClusterObservation): string {
   const away = members.filter(({ id }) => !statuses[id]).map(memberName);
-  const told = away.length === 0 ? 'all of them answer' : `${inSeries(away)} is silent`;
+  const told = away.length === 0 ? 'all of them answer' : `${joinWithAnd(away)} is silent`;
   return `Its cluster has ${countOf(members.length, 'member')}, and ${told}.`;
 }
 
@@ -75,7 +75,7 @@ function mainStepsOf(plan: AdoptionPlan): readonly string[] {
       return [`${supervisor.name} is disabled and stopped: etcd ends with it${away}`, isStarted];
     case 'manifest':
       return [
-        `${supervisor.path} becomes ${keptManifest(supervisor.path)}: the kubelet ends etcd${away}`,
+        `${supervisor.path} becomes ${disabledManifestPath(supervisor.path)}: the kubelet ends etcd${away}`,
         isStarted,
       ];
     default:
@@ -84,7 +84,7 @@ function mainStepsOf(plan: AdoptionPlan): readonly string[] {
 }
 
 /** Describes the result and the next step. */
-export function renderDone(plan: AdoptionPlan, seen: ClusterSight | null): string {
+export function renderDone(plan: AdoptionPlan, seen: ClusterObservation | null): string {
   const { config, unit, file } = plan;
   if (unit === null) {
     const flags = `If its etcd had other flags that matter, set them as etcd-extra-args in ${file} first. `;

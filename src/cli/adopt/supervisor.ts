@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { readCommandLine } from '../../etcd/process/proc.ts';
 import { hasSystemd, propertyOf } from '../systemd/systemctl.ts';
 import { refused } from './node-options.ts';
@@ -14,7 +14,7 @@ export type Supervisor =
   /** A supervisor that e2d cannot disable. `who` is a clause that describes it. */
   | { readonly kind: 'other'; readonly who: string };
 
-const manifestFolder = '/etc/kubernetes/manifests';
+const manifestDirectory = '/etc/kubernetes/manifests';
 
 /** PID 1 of a machine or container does not restart the processes that it inherits. */
 const firstPid = 1;
@@ -46,9 +46,9 @@ export async function findSupervisor(
 
 /** Finds the static pod manifest that mentions this data directory. */
 async function findManifest(dataDir: string): Promise<string | null> {
-  const names = await readdir(manifestFolder).catch(() => []);
+  const names = await readdir(manifestDirectory).catch(() => []);
   for (const name of names.filter((one) => !one.startsWith('.'))) {
-    const path = join(manifestFolder, name);
+    const path = join(manifestDirectory, name);
     const text = await readFile(path, 'utf8').catch(() => '');
     const isEtcd = /\betcd\b/.test(text) && !/\bkube-apiserver\b/.test(text);
     if (isEtcd && text.split(/[\s"'=,]+/).includes(dataDir)) return path;
@@ -56,7 +56,7 @@ async function findManifest(dataDir: string): Promise<string | null> {
   return null;
 }
 
-const unitFolders = ['/etc/systemd/system', '/usr/lib/systemd/system', '/lib/systemd/system'];
+const unitDirectories = ['/etc/systemd/system', '/usr/lib/systemd/system', '/lib/systemd/system'];
 
 /**
  * Finds an enabled unit that would start etcd on this data directory at boot, or when the running
@@ -67,7 +67,7 @@ export async function findWaitingUnit(
   signal: AbortSignal,
 ): Promise<string | null> {
   if (!hasSystemd()) return null;
-  for (const folder of unitFolders) {
+  for (const folder of unitDirectories) {
     for (const name of await readdir(folder).catch(() => [])) {
       if (!name.endsWith('.service') || /^e2d(@|\.)|@\./.test(name)) continue;
       const text = await readFile(join(folder, name), 'utf8').catch(() => '');
@@ -100,7 +100,7 @@ export async function refuseDependents(unit: string, signal: AbortSignal): Promi
   const others = [...new Set(units)].filter((name) => name !== '' && !name.endsWith('.target'));
   if (others.length === 0) return;
   throw refused(
-    `${inSeries(others)} would end with ${unit}, or start it again`,
+    `${joinWithAnd(others)} would end with ${unit}, or start it again`,
     `Take it out of their Requires=, Wants= and the like first: systemctl edit --full ${others[0]}`,
   );
 }

@@ -1,7 +1,7 @@
 import { chown, rename, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { refusePaused } from '../../../machines/membership/refuse-paused.ts';
-import { refuseSecondAway } from '../../../machines/membership/refuse-restart.ts';
+import { refuseSecondUnavailable } from '../../../machines/membership/refuse-restart.ts';
 import { quorumMargin, votersOf } from '../../../machines/quorum.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
@@ -9,7 +9,7 @@ import { pause } from '../../clock/pause.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { ensureDataDir } from '../../etcd/data-dir/ensure-data-dir.ts';
-import type { ClusterSight } from '../../etcd/membership/hand-over.ts';
+import type { ClusterObservation } from '../../etcd/membership/hand-over.ts';
 import {
   acquireLock,
   type MembershipLock,
@@ -20,8 +20,11 @@ import { EtcdLog } from '../../etcd/process/etcd-log.ts';
 import { pidFilePath, writePidFile } from '../../etcd/process/pid-file.ts';
 import { identifyProcess, readMachineId, readProcessLink } from '../../etcd/process/proc.ts';
 import { nullIfMissing } from '../../files/missing.ts';
-import { noTurns, turnTtlSeconds } from '../../rolling-restart/restart-turn.ts';
-import { askHere } from '../client/ask-reports.ts';
+import {
+  restartLockTtlSeconds,
+  restartLockUnavailable,
+} from '../../rolling-restart/restart-turn.ts';
+import { askLocalStatus } from '../client/ask-reports.ts';
 import { listenForHangUp } from '../stop-signals.ts';
 import { propertyOf, systemctl } from '../systemd/systemctl.ts';
 import { refused } from './node-options.ts';
@@ -38,10 +41,10 @@ export const servesWithinMs = 300_000;
  */
 export function refuseWithoutMargin(
   name: string,
-  { clusterId, members, statuses }: ClusterSight,
+  { clusterId, members, statuses }: ClusterObservation,
 ): void {
   const voters = votersOf(members).length;
-  const refusal = refuseSecondAway({
+  const refusal = refuseSecondUnavailable({
     clusterId,
     members,
     statuses,
@@ -111,7 +114,7 @@ interface Leaving {
   readonly own: EtcdEndpoint;
   readonly name: string;
   /** Probes its cluster again. */
-  readonly look: () => Promise<ClusterSight>;
+  readonly look: () => Promise<ClusterObservation>;
 }
 
 /** The cluster-wide restart lock (S14). */
@@ -127,7 +130,7 @@ export async function takeTurn({ own, name, look }: Leaving, signal: AbortSignal
     if (lock !== null) await releaseLock(etcd, lock).catch(() => undefined);
   };
   try {
-    if (lock !== null) refuseUnfitLock(lock);
+    if (lock !== null) refuseUnusableLock(lock);
     // The member of the previous lock holder may not be back yet.
     refuseWithoutMargin(name, await look());
   } catch (problem) {
@@ -138,8 +141,8 @@ export async function takeTurn({ own, name, look }: Leaving, signal: AbortSignal
 }
 
 /** S14: a lock without a lease does not block other restarts, and a pause forbids all restarts. */
-function refuseUnfitLock(lock: MembershipLock): void {
-  const refusal = lock.leaseId === null ? noTurns : refusePaused(lock);
+function refuseUnusableLock(lock: MembershipLock): void {
+  const refusal = lock.leaseId === null ? restartLockUnavailable : refusePaused(lock);
   if (refusal === null) return;
   const { sentence, rule, command } = refusal;
   const remedy =
@@ -158,8 +161,8 @@ async function takeLock(
   name: string,
   signal: AbortSignal,
 ): Promise<MembershipLock | null> {
-  const bounds = { signal, timeoutMs: 5_000, ttlSeconds: turnTtlSeconds };
-  const untilMs = systemClock.nowMs() + (turnTtlSeconds + 15) * 1_000;
+  const bounds = { signal, timeoutMs: 5_000, ttlSeconds: restartLockTtlSeconds };
+  const untilMs = systemClock.nowMs() + (restartLockTtlSeconds + 15) * 1_000;
   for (;;) {
     const attempt = await acquireLock(own, { node: name, change: 'restart' }, bounds);
     if (attempt.kind === 'held') return attempt.lock;
@@ -208,7 +211,7 @@ export async function disableSupervisor({
   }
   if (supervisor.kind === 'manifest') {
     // An interrupted run may already have moved it.
-    await rename(supervisor.path, keptManifest(supervisor.path)).catch(nullIfMissing);
+    await rename(supervisor.path, disabledManifestPath(supervisor.path)).catch(nullIfMissing);
   }
   const isThere = pid !== null && (await pidOfEtcdOn(config.dataDir)) === pid;
   if (supervisor.kind === 'nobody' && isThere) process.kill(pid, 'SIGTERM');
@@ -225,7 +228,7 @@ export async function disableSupervisor({
 }
 
 /** Returns the path to which a manifest is moved so that the kubelet no longer reads it. */
-export function keptManifest(path: string): string {
+export function disabledManifestPath(path: string): string {
   return join(dirname(dirname(path)), `${basename(path)}.before-e2d`);
 }
 
@@ -252,7 +255,7 @@ export async function startService(
   await systemctl([isOurs ? 'start' : 'restart', '--no-block', unit], never);
   const untilMs = systemClock.nowMs() + servesWithinMs;
   for (;;) {
-    const report = await askHere(config.stateDir);
+    const report = await askLocalStatus(config.stateDir);
     if (report?.quorum.state === 'held' && report.etcd.pid !== null) return;
     const hasFailed = (await propertyOf(unit, 'ActiveState', never)) === 'failed';
     if (hasFailed || systemClock.nowMs() > untilMs) {

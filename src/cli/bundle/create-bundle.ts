@@ -7,7 +7,7 @@ import { shellWord } from '../../errors/shown.ts';
 import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
-import { countOf, sizeInWords } from '../output/amounts.ts';
+import { countOf, formatSize } from '../output/amounts.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { localPart } from './local-part.ts';
@@ -42,7 +42,7 @@ export async function createBundle(invocation: Invocation): Promise<number> {
   const withLogs = nodes.filter(({ segments }) => segments.length > 0).length;
   const coverage = `event logs of ${withLogs} of ${countOf(nodes.length, 'node')}`;
   const lines = [
-    `Wrote ${path} (${sizeInWords(bytes)}) with ${coverage}.`,
+    `Wrote ${path} (${formatSize(bytes)}) with ${coverage}.`,
     ...nodes.flatMap(nodeLines),
     `Show the timeline: e2d replay ${shellWord(path)}`,
   ];

@@ -3,7 +3,7 @@ import { harmless } from '../../errors/shown.ts';
 import { etcdLogText } from '../../inspect-page/page/bundle-format.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
 import { chunked } from '../replay/output.ts';
-import { passOver, type RunVerdict } from '../replay/pass.ts';
+import { type RunVerdict, replayTimeline } from '../replay/pass.ts';
 import { isTransition, stateLines } from '../replay/states.ts';
 import { verdictLines } from '../replay/verdict.ts';
 import type { Answering } from '../replay/views.ts';
@@ -34,7 +34,7 @@ export async function showTimeline(
     if (isTransition(instant, before)) lines.add(stateLine(instant, before));
   };
   try {
-    const verdicts = await passOver(timeline, { from, until, visit });
+    const verdicts = await replayTimeline(timeline, { from, until, visit });
     if (until === undefined) addWarningsUntil(Number.POSITIVE_INFINITY);
     lines.add('');
     for (const line of verdicts.flatMap(verdictLines)) lines.add(line);

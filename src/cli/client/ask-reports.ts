@@ -1,5 +1,5 @@
 import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
-import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import type { RestoreDisk } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
@@ -20,7 +20,7 @@ import { fits, maybeNumber, maybeText, type Shape } from './shape.ts';
 export async function askStatus(node: NodeAddress, options: AskOptions): Promise<StatusReport> {
   const report = await askNode(wayTo(node), { method: 'status' }, options);
   if (isStatusReport(report)) return report;
-  throw otherVersion(node);
+  throw versionMismatchError(node);
 }
 
 /** A missing e2d fails immediately, so the timeout can be long enough for a busy machine. */
@@ -31,7 +31,7 @@ const answerWithinMs = 5_000;
  * backup store or etcd address. Returns null if no e2d answers. Throws `E2D_CONTROL_DENIED` if this
  * user may not query it, because its settings must not be guessed.
  */
-export async function askHere(stateDir: string): Promise<StatusReport | null> {
+export async function askLocalStatus(stateDir: string): Promise<StatusReport | null> {
   return askStatus(stateDir, { timeoutMs: answerWithinMs }).catch((problem) => {
     if (problem instanceof E2dError && problem.code === 'E2D_CONTROL_DENIED') throw problem;
     return null;
@@ -94,7 +94,7 @@ export async function askMembers(
   const request = { method: 'members', ...(isBrief ? { isBrief } : {}) };
   const comparison = await askNode(wayTo(node), request, options);
   if (fits<MemberComparison>(comparison, comparisonShape)) return comparison;
-  throw otherVersion(node);
+  throw versionMismatchError(node);
 }
 
 /**
@@ -102,9 +102,9 @@ export async function askMembers(
  * it needlessly. Returns null if the node would accept it or does not answer. The node checks the
  * real request again.
  */
-export async function askObstacle(
+export async function askRestoreBlocker(
   node: NodeAddress,
-  order: RestoreOrder,
+  order: OperatorRestoreRequest,
   options: AskOptions,
 ): Promise<string | null> {
   const request = { method: 'obstacle', order };
@@ -182,10 +182,10 @@ export async function askInspection(
   const request = { method: 'inspect', ...(since === undefined ? {} : { since }) };
   const asked = askNode(wayTo(node), request, options);
   const report = await asked.catch((error: unknown) => {
-    throw isTooOld(error) ? otherVersion(node, error) : error;
+    throw isTooOld(error) ? versionMismatchError(node, error) : error;
   });
   if (isInspectReport(report)) return report;
-  throw otherVersion(node);
+  throw versionMismatchError(node);
 }
 
 /** Returns the address for `askNode`. For a state directory, that is its control socket. */
@@ -202,7 +202,7 @@ function isTooOld(error: unknown): boolean {
   );
 }
 
-export function otherVersion(node: NodeAddress, cause?: unknown): E2dError {
+export function versionMismatchError(node: NodeAddress, cause?: unknown): E2dError {
   return new E2dError(
     `The e2d of ${placeOf(node)} reports in a form that this e2d does not know.`,
     {

@@ -1,6 +1,6 @@
 import { createConnection, type Socket } from 'node:net';
 import { dirname, isAbsolute } from 'node:path';
-import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { defaultControlPort } from '../../config/control-config.ts';
@@ -8,13 +8,13 @@ import { orderToSend } from '../../control/order-to-send.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
-import { ageInWords } from '../output/amounts.ts';
+import { formatAge } from '../output/amounts.ts';
 import { examineSocket } from './control-socket.ts';
-import { connectTo, remoteFault } from './remote-connection.ts';
+import { connectTo, remoteConnectionError } from './remote-connection.ts';
 import { placeOf, type RemoteNode } from './remote-node.ts';
 
 /** In bytes. Larger than any real answer, and stops a wrong socket from exhausting memory. */
-const longestAnswer = 16 * 1024 * 1024;
+const maxAnswerBytes = 16 * 1024 * 1024;
 
 export interface ControlRequest {
   readonly method: string;
@@ -26,7 +26,7 @@ export interface ControlRequest {
   /** For `preflight`: the etcd launches to check. */
   readonly launches?: LaunchPlan;
   /** For `restore`: the operator's request. */
-  readonly order?: RestoreOrder;
+  readonly order?: OperatorRestoreRequest;
   /** For `restore`: the revisions known to be discarded, which go into the receipt. */
   readonly leftBehind?: RestoreReceipt['leftBehind'];
 }
@@ -51,13 +51,13 @@ export async function askNode(
   const place = placeOf(node);
   const { order } = request;
   const sent = order === undefined ? request : { ...request, order: orderToSend(order) };
-  const line = typeof node === 'string' ? await askHere(node) : await askThere(node);
+  const line = typeof node === 'string' ? await askLocalStatus(node) : await askThere(node);
   const answer = parse(line, place);
   if ('error' in answer) throw refused(answer.error);
   if ('result' in answer) return answer.result;
   throw notUnderstood(place);
 
-  async function askHere(path: string): Promise<string> {
+  async function askLocalStatus(path: string): Promise<string> {
     const { token } = await examineSocket(path).catch(async (problem) => {
       if (problem instanceof E2dError) throw problem;
       throw (
@@ -73,7 +73,11 @@ export async function askNode(
 
   function askThere(remote: RemoteNode): Promise<string> {
     const opened = () => connectTo(remote);
-    return exchange({ place, opened, ready: 'secureConnect', fault: remoteFault }, sent, options);
+    return exchange(
+      { place, opened, ready: 'secureConnect', fault: remoteConnectionError },
+      sent,
+      options,
+    );
   }
 }
 
@@ -113,7 +117,7 @@ function exchange(
       chunks.push(end < 0 ? chunk : chunk.subarray(0, end));
       size += chunk.length;
       if (end >= 0) settle(() => resolve(Buffer.concat(chunks).toString('utf8')));
-      else if (size > longestAnswer) fail(notUnderstood(place));
+      else if (size > maxAnswerBytes) fail(notUnderstood(place));
     });
   });
 }
@@ -159,7 +163,7 @@ async function hasEnded(
   const end = await readLastEnd(dirname(socketPath));
   if (end === null) return null;
   const { at, problem } = end;
-  const since = `${ageInWords(systemClock.wallTime().getTime() - at.getTime())} ago`;
+  const since = `${formatAge(systemClock.wallTime().getTime() - at.getTime())} ago`;
   const ended =
     problem === null ? `it was told to stop, ${since}.` : `it ended ${since}. ${problem.sentence}`;
   const first = problem === null ? '' : `${problem.remedy ?? 'Its log says more.'} `;

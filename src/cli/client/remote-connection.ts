@@ -27,7 +27,7 @@ export function connectTo({ host, port, ca, certificate, key }: RemoteNode): TLS
 }
 
 /** Converts a failed TLS connection into an error for the operator. */
-export function remoteFault(place: string, cause: NodeJS.ErrnoException): E2dError {
+export function remoteConnectionError(place: string, cause: NodeJS.ErrnoException): E2dError {
   const { code = '' } = cause;
   if (code === 'ECONNREFUSED') {
     return new E2dError(`Nothing answers at ${place}.`, {

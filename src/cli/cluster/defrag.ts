@@ -11,23 +11,23 @@ import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
-import { largestInWords } from '../../defrag/database-news.ts';
-import { defragment, preflightDefragmentation, weighDatabases } from '../../defrag/defragment.ts';
+import { describeLargestPrefixes } from '../../defrag/database-news.ts';
+import { defragment, measureDatabases, preflightDefragmentation } from '../../defrag/defragment.ts';
 import { largestPrefixes } from '../../defrag/largest-prefixes.ts';
-import { obstacleInWords } from '../../defrag/report.ts';
+import { describeDefragBlocker } from '../../defrag/report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import type { ClusterDeps } from '../../etcd/membership/locked-work.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
-import { sizeInWords } from '../output/amounts.ts';
-import { callWith } from '../output/command-line.ts';
+import { formatSize } from '../output/amounts.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { table } from '../output/table.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { callerOf } from './caller.ts';
-import { memberMeant } from './member-meant.ts';
+import { selectMember } from './member-meant.ts';
 import { type Reached, throughQuorum } from './through-quorum.ts';
 
 /** What `--json` prints. */
@@ -44,13 +44,13 @@ export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   return inSession(invocation, (session) =>
     throughQuorum(invocation, session, async (etcd, bounds, known) => {
-      await defragmentMeant({ etcd, bounds, known }, invocation, session);
+      await defragmentSelected({ etcd, bounds, known }, invocation, session);
       return 0;
     }),
   );
 }
 
-async function defragmentMeant(
+async function defragmentSelected(
   reached: Reached,
   invocation: Invocation,
   session: Session,
@@ -65,9 +65,9 @@ async function defragmentMeant(
   };
   const { etcd, known } = reached;
   const cluster = { own: etcd, endpoints: known.endpoints };
-  const databases = await weighDatabases(cluster, session.signal);
+  const databases = await measureDatabases(cluster, session.signal);
   if (!isJson) tell([...databaseLines(databases), ...(await liveDataLines(reached))]);
-  const meant = await databasesMeant(databases, invocation.args, reached);
+  const meant = await selectDatabases(databases, invocation.args, reached);
   if (meant.length === 0) tell(['None has much to give back: nothing is done.']);
   const deps = depsOf(reached, session);
   const findings = meant.length === 0 ? [] : await preflightDefragmentation(meant, deps);
@@ -77,7 +77,7 @@ async function defragmentMeant(
   enforcePreflight(findings, terminal.err);
   if (isLast) return;
   if (!isOn('yes', invocation)) {
-    const command = callWith('--yes', invocation);
+    const command = commandLineWith('--yes', invocation);
     const question = { sentence: costInWords(meant), word: 'defrag', command, terminal };
     await confirm({ ...question, signal: session.signal });
   }
@@ -90,7 +90,7 @@ async function defragmentMeant(
 function databaseLines(databases: readonly MemberDatabase[]): readonly string[] {
   const rows = databases.map(({ name, sizeBytes, inUseBytes, expectedMs }) => [
     name,
-    ...[sizeBytes, inUseBytes, Math.max(0, sizeBytes - inUseBytes)].map(sizeInWords),
+    ...[sizeBytes, inUseBytes, Math.max(0, sizeBytes - inUseBytes)].map(formatSize),
     formatDuration(expectedMs),
   ]);
   return table(['MEMBER', 'DATABASE', 'IN USE', 'GIVES BACK', 'STALLS FOR'], rows);
@@ -102,21 +102,21 @@ async function liveDataLines({ etcd, bounds }: Reached): Promise<readonly string
   if (room === null || isComfortable(room)) return [];
   const walk = { clock: systemClock, signal: bounds.signal };
   const prefixes = await largestPrefixes(etcd, walk).catch(() => []);
-  const [inUse, quota] = [room.inUseBytes, room.quotaBytes].map(sizeInWords);
+  const [inUse, quota] = [room.inUseBytes, room.quotaBytes].map(formatSize);
   return [
-    `${inUse} of live data take up most of the quota of ${quota}${largestInWords(prefixes)}: only keys that are deleted, or a larger quota, help for long.`,
+    `${inUse} of live data take up most of the quota of ${quota}${describeLargestPrefixes(prefixes)}: only keys that are deleted, or a larger quota, help for long.`,
   ];
 }
 
 /** Returns the named members' databases or, without names, those with much space to free. */
-async function databasesMeant(
+async function selectDatabases(
   databases: readonly MemberDatabase[],
   names: readonly string[],
   { etcd, bounds, known }: Reached,
 ): Promise<readonly MemberDatabase[]> {
   if (names.length === 0) return databases.filter(hasMuchFree);
   const { members } = await etcd.memberList(bounds);
-  const meant = names.map((name) => memberMeant(name, members, known));
+  const meant = names.map((name) => selectMember(name, members, known));
   const silent = meant.find(({ id }) => !databases.some(({ memberId }) => memberId === id));
   if (silent !== undefined) {
     throw new E2dError(`${memberName(silent)} does not answer, or does not vote yet.`, {
@@ -172,7 +172,7 @@ function carryOut(
       tell([`${name} is at work, for about ${formatDuration(expectedMs)}.`]),
     onDone: ({ name, sizeBytes, laterBytes, stallMs }) =>
       tell([
-        `${name} took ${formatDuration(stallMs)}: ${sizeInWords(sizeBytes)} are ${sizeInWords(laterBytes)} now.`,
+        `${name} took ${formatDuration(stallMs)}: ${formatSize(sizeBytes)} are ${formatSize(laterBytes)} now.`,
       ]),
   });
 }
@@ -180,7 +180,7 @@ function carryOut(
 function heldUp(obstacle: NonNullable<DefragmentationOutcome['obstacle']>): E2dError {
   const command = obstacle.kind === 'refused' ? obstacle.refusal.command : undefined;
   const first = command?.startsWith('e2d ') ? `First run: ${command}` : command;
-  return new E2dError(`It does not go on: ${obstacleInWords(obstacle)}.`, {
+  return new E2dError(`It does not go on: ${describeDefragBlocker(obstacle)}.`, {
     code: 'E2D_DEFRAG_HELD_UP',
     remedy: first ?? 'Look at "e2d status", and run it again: members that are done are left out.',
   });

@@ -6,7 +6,7 @@ import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import { seatsOf } from '../../../machines/membership/size.ts';
-import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
+import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
@@ -36,7 +36,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, (session) =>
     throughQuorum(invocation, session, async (etcd, bounds, known) => {
       const { record } = await readOrders(etcd, bounds);
-      const before = { size: seatsOf(record), etcd: settingsOrdered(record).flags };
+      const before = { size: seatsOf(record), etcd: lastRequestedSettings(record).flags };
       const after = await edited(before, editorIn(session.environment.env));
       const reached = { etcd, bounds, known };
       const removed = Object.keys(before.etcd).filter((flag) => !(flag in after.etcd));

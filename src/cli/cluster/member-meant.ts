@@ -4,7 +4,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { KnownHere } from './through-quorum.ts';
 
 /** Finds a member by name. Defaults to this node's own member. Throws `E2D_UNKNOWN_MEMBER`. */
-export function memberMeant(
+export function selectMember(
   name: string | undefined,
   members: readonly Member[],
   { report }: KnownHere,

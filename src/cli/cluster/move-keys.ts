@@ -1,12 +1,12 @@
 import { checkHazards } from '../../../machines/preflight/versions.ts';
 import { harmless } from '../../errors/shown.ts';
-import { obstacleToCopy } from '../../etcd/membership/shut-out.ts';
+import { blockerToCopy } from '../../etcd/membership/shut-out.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
-import type { NoWay } from '../../rolling-restart/plan-version.ts';
+import type { NoVersionPath } from '../../rolling-restart/plan-version.ts';
 import { versionRefused } from '../../rolling-restart/version-refused.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
-import { carryOut, confirmLineage, refuseInVain } from '../restore/carry-out.ts';
+import { carryOut, confirmLineage, throwIfNodeWouldRefuse } from '../restore/carry-out.ts';
 import type { Session } from '../session.ts';
 import { checkNode } from './check-node.ts';
 import type { Reached } from './through-quorum.ts';
@@ -17,7 +17,7 @@ import type { Reached } from './through-quorum.ts';
  * request and follows its progress.
  */
 export async function moveKeys(
-  { from, to, why }: NoWay,
+  { from, to, why }: NoVersionPath,
   invocation: Invocation,
   session: Session,
   reached: Reached,
@@ -43,9 +43,9 @@ export async function moveKeys(
   const { terminal } = invocation;
   terminal.out(`${told.map(harmless).join('\n')}\n`);
   const order = { kind: 'goBack', snapshotId: null, lineage, etcdVersion: to } as const;
-  const inEtcd = await obstacleToCopy(etcd, bounds);
+  const inEtcd = await blockerToCopy(etcd, bounds);
   if (inEtcd !== null) throw versionRefused(`${why}, and the keys cannot be copied: ${inEtcd}`);
-  await refuseInVain(order, invocation, session);
+  await throwIfNodeWouldRefuse(order, invocation, session);
   const launches = { steps: [{ flags: {}, version: to }], isCopy: true };
   const findings = [...(await checkNode(launches, reached, terminal)), ...checkHazards(to)];
   enforcePreflight(findings, terminal.err);

@@ -21,7 +21,7 @@ export function orderInWords(
 }
 
 /** Describes an active request of the same kind, because another operator may have made it. */
-export function underWayInWords(
+export function describeActiveRequests(
   orders: readonly ClusterOrder[],
   about?: 'settings',
 ): readonly string[] {

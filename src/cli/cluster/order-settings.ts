@@ -1,6 +1,6 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
+import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { harmless } from '../../errors/shown.ts';
 import {
@@ -12,14 +12,14 @@ import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkRestarts } from '../../rolling-restart/preflight/check-request.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
 import type { Invocation } from '../command.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { callerOf } from './caller.ts';
 import { checkNode } from './check-node.ts';
-import { underWayInWords } from './order-in-words.ts';
-import { type Awaited, restartsInWords, untilRestarted, withRestarts } from './restarts.ts';
+import { describeActiveRequests } from './order-in-words.ts';
+import { type Awaited, describeRestarts, untilRestarted, withRestarts } from './restarts.ts';
 import type { Reached } from './through-quorum.ts';
 
 export interface Change extends Pick<SettingsOrder, 'what' | 'changed' | 'since'> {
@@ -35,7 +35,7 @@ export interface Change extends Pick<SettingsOrder, 'what' | 'changed' | 'since'
  * Changes the etcd settings of every member: shows the restarts needed, asks for confirmation,
  * sends the request, and waits if `--wait` is given.
  */
-export async function orderChange(
+export async function requestSettingsChange(
   {
     told = [],
     awaited = {},
@@ -49,8 +49,8 @@ export async function orderChange(
   const { etcd, bounds, known } = reached;
   const { terminal } = invocation;
   const { record, orders } = await readOrders(etcd, bounds);
-  const last = settingsOrdered(record);
-  const changed = await againWhereRefused(change.changed, last, reached);
+  const last = lastRequestedSettings(record);
+  const changed = await retryOnFailedMembers(change.changed, last, reached);
   const wanted = changed(last, (record.edition ?? 0) + 1);
   if (JSON.stringify(wanted) === JSON.stringify(last)) {
     terminal.out('That is what was ordered last: nothing changes.\n');
@@ -62,11 +62,11 @@ export async function orderChange(
     return;
   }
   const after = { ...record, wantedSettings: wanted };
-  const steps = await restartsInWords(after, reached);
+  const steps = await describeRestarts(after, reached);
   const { version } = wanted;
   const isOnItsWay = change.since === undefined && version !== record.settings?.version;
   const before = [
-    ...underWayInWords(orders, 'settings'),
+    ...describeActiveRequests(orders, 'settings'),
     ...(isOnItsWay ? [`The way to etcd ${version} goes on with this.`] : []),
   ];
   terminal.out(`${[...before, ...told, ...steps].map(harmless).join('\n')}\n`);
@@ -78,7 +78,7 @@ export async function orderChange(
     await confirm({
       sentence: question,
       word: 'restart',
-      command: callWith('--yes', invocation),
+      command: commandLineWith('--yes', invocation),
       terminal,
       signal: session.signal,
     });
@@ -103,7 +103,7 @@ export async function orderChange(
  * Returns the change as it is, unless it changes nothing. In that case, returns one that restarts
  * the members whose etcd failed to start with these settings, since the cause may be fixed.
  */
-async function againWhereRefused(
+async function retryOnFailedMembers(
   changed: SettingsOrder['changed'],
   last: EtcdSettings,
   { etcd, bounds, known }: Reached,

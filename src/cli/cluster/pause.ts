@@ -8,7 +8,7 @@ import { lockKey } from '../../etcd/membership/keys.ts';
 import { parseHolder } from '../../etcd/membership/membership-lock.ts';
 import { type BegunPause, beginPause, type PauseOrder } from '../../etcd/membership/pause.ts';
 import type { Invocation } from '../command.ts';
-import { ageInWords } from '../output/amounts.ts';
+import { formatAge } from '../output/amounts.ts';
 import { helpOf, ownFlag, refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 import { callerOf } from './caller.ts';
@@ -52,9 +52,9 @@ function askedFor(invocation: Invocation): Pick<PauseOrder, 'lastsMs' | 'why'> {
 }
 
 function sentenceOn({ lastsMs }: PauseOrder, { replaced }: BegunPause): string {
-  const paused = `The cluster is paused for ${ageInWords(lastsMs)}: e2d changes nothing in it until then, or until "e2d cluster resume".`;
+  const paused = `The cluster is paused for ${formatAge(lastsMs)}: e2d changes nothing in it until then, or until "e2d cluster resume".`;
   if (replaced === null) return paused;
-  const left = replaced.leftMs === null ? '' : `, which had ${ageInWords(replaced.leftMs)} left`;
+  const left = replaced.leftMs === null ? '' : `, which had ${formatAge(replaced.leftMs)} left`;
   return `${paused} This takes the place of the pause ${byWhom(replaced)}${left}.`;
 }
 

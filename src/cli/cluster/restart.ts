@@ -1,14 +1,14 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import type { Member } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
+import { probeCluster } from '../../etcd/membership/hand-over.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';
-import { memberMeant } from './member-meant.ts';
-import { orderChange } from './order-settings.ts';
+import { selectMember } from './member-meant.ts';
+import { requestSettingsChange } from './order-settings.ts';
 import { withRestarts } from './restarts.ts';
 import { type Reached, throughQuorum } from './through-quorum.ts';
 
@@ -18,23 +18,27 @@ export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, (session) =>
     throughQuorum(invocation, session, async (etcd, bounds, known) => {
       const { members } = await etcd.memberList(bounds);
-      const meant = isOn('all', invocation) ? members : [memberMeant(args[0], members, known)];
-      const what = `a restart of ${inSeries(meant.map(memberName).toSorted())}`;
+      const meant = isOn('all', invocation) ? members : [selectMember(args[0], members, known)];
+      const what = `a restart of ${joinWithAnd(meant.map(memberName).toSorted())}`;
       const changed = (before: EtcdSettings, number: number) =>
         withRestarts(before, { meant, members, number });
-      const question = await stopOfWrites(meant, { etcd, bounds, known });
-      await orderChange({ what, changed, question }, invocation, session, { etcd, bounds, known });
+      const question = await downtimeWarning(meant, { etcd, bounds, known });
+      await requestSettingsChange({ what, changed, question }, invocation, session, {
+        etcd,
+        bounds,
+        known,
+      });
       return 0;
     }),
   );
 }
 
 /** Returns what the operator must confirm, or null if the cluster stays available. */
-async function stopOfWrites(
+async function downtimeWarning(
   meant: readonly Member[],
   { etcd, bounds, known }: Reached,
 ): Promise<string | null> {
-  const sight = await lookAtCluster({ own: etcd, endpoints: known.endpoints }, bounds.signal);
+  const sight = await probeCluster({ own: etcd, endpoints: known.endpoints }, bounds.signal);
   const isAvailable = marginDuringRestart(meant, sight) >= 0;
   return isAvailable ? null : 'The cluster may be unavailable during the restart.';
 }

@@ -1,19 +1,19 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
 import { leaderStatus, memberName, votersOf } from '../../../machines/quorum.ts';
 import {
+  lastRequestedSettings,
   markOf,
   nextSettings,
-  settingsOrdered,
 } from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
-import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
+import { probeCluster } from '../../etcd/membership/hand-over.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { LockWatch } from './lock-watch.ts';
@@ -21,11 +21,11 @@ import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
 import type { Bounds, KnownHere, Reached } from './through-quorum.ts';
 
 /** Describes which members restart for the requested settings, in what order, and at what risk. */
-export async function restartsInWords(
+export async function describeRestarts(
   record: ClusterRecord,
   { etcd, bounds, known: { endpoints } }: Reached,
 ): Promise<readonly string[]> {
-  const { members, statuses } = await lookAtCluster({ own: etcd, endpoints }, bounds.signal);
+  const { members, statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
   const { settings = { flags: {} } } = record;
   const next = nextSettings(record);
   const due = members.filter(({ id }) => markOf(next, id) !== markOf(settings, id));
@@ -43,9 +43,9 @@ export async function restartsInWords(
     voters.length === 1
       ? 'It is the only member: clients wait for a moment'
       : `While one restarts, ${whileAway}`;
-  const isInSteps = JSON.stringify(next) !== JSON.stringify(settingsOrdered(record));
+  const isInSteps = JSON.stringify(next) !== JSON.stringify(lastRequestedSettings(record));
   return [
-    `${inSeries(names)} ${names.length === 1 ? 'restarts its' : 'restart their'} etcd, one at a time${names.length > 1 ? ' and the leader last' : ''}. ${risk}.`,
+    `${joinWithAnd(names)} ${names.length === 1 ? 'restarts its' : 'restart their'} etcd, one at a time${names.length > 1 ? ' and the leader last' : ''}. ${risk}.`,
     ...(isInSteps
       ? [
           record.wantedSettings?.via === undefined
@@ -99,7 +99,7 @@ export async function untilRestarted(
     const orders = everywhere.map((etcd) => readOrders(etcd, bounds));
     const found = await Promise.any(orders).catch(() => null);
     if (found !== null) {
-      const now = settingsOrdered(found.record);
+      const now = lastRequestedSettings(found.record);
       refuseReplaced(flags, now.flags);
       if (version !== undefined && now.version !== version) {
         throw replaced(`etcd ${now.version ?? 'as before'}`, `etcd ${version}`);
@@ -132,7 +132,7 @@ function refuseReplaced(flags: EtcdSettings['flags'], now: EtcdSettings['flags']
   const others = Object.keys(flags).filter((flag) => (now[flag] ?? '') !== flags[flag]);
   if (others.length === 0) return;
   const only = (some: EtcdSettings['flags']) =>
-    flagsInWords(Object.fromEntries(others.map((flag) => [flag, some[flag] ?? ''])));
+    describeEtcdFlags(Object.fromEntries(others.map((flag) => [flag, some[flag] ?? ''])));
   throw replaced(`etcd with ${only(now)}`, `with ${only(flags)}`);
 }
 
@@ -143,7 +143,7 @@ function replaced(now: string, before: string): E2dError {
   });
 }
 
-export function flagsInWords(flags: EtcdSettings['flags']): string {
+export function describeEtcdFlags(flags: EtcdSettings['flags']): string {
   return Object.entries(flags)
     .map(([flag, value]) => (value === '' ? `${flag} as before` : `${flag}=${value}`))
     .join(', ');
@@ -153,7 +153,7 @@ export function flagsInWords(flags: EtcdSettings['flags']): string {
 function refused({ refusedBy, fallbacks, advice }: RestartReport): E2dError {
   const cause = fallbacks?.join(' ') ?? 'Run "e2d status" there for the cause.';
   return new E2dError(
-    harmless(`etcd does not start with these settings on ${inSeries(refusedBy)}. ${cause}`),
+    harmless(`etcd does not start with these settings on ${joinWithAnd(refusedBy)}. ${cause}`),
     { code: 'E2D_SETTINGS_REFUSED', remedy: advice ?? 'Change them with "e2d cluster set".' },
   );
 }

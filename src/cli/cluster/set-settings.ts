@@ -1,16 +1,16 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
-import { inOrder, settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
+import { inOrder, lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { refuseQuota, refuseSettings } from '../../../machines/rolling-restart/refuse-settings.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { defaultFlags } from '../../etcd/flags/default-flags.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
-import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
+import { probeCluster } from '../../etcd/membership/hand-over.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { type Change, orderChange } from './order-settings.ts';
-import { flagsInWords } from './restarts.ts';
+import { type Change, requestSettingsChange } from './order-settings.ts';
+import { describeEtcdFlags } from './restarts.ts';
 import type { Reached } from './through-quorum.ts';
 
 type Flags = EtcdSettings['flags'];
@@ -26,7 +26,12 @@ export async function setSettings(
   session: Session,
   reached: Reached,
 ): Promise<void> {
-  await orderChange(await flagChange(changes, invocation, reached), invocation, session, reached);
+  await requestSettingsChange(
+    await flagChange(changes, invocation, reached),
+    invocation,
+    session,
+    reached,
+  );
 }
 
 /** Validates changed flags, and returns the change to request. Throws `E2D_BAD_CONFIG`. */
@@ -36,7 +41,7 @@ export async function flagChange(
   reached: Reached,
 ): Promise<Change> {
   const { record } = await readOrders(reached.etcd, reached.bounds);
-  const flags = withChanges(settingsOrdered(record).flags, changes);
+  const flags = withChanges(lastRequestedSettings(record).flags, changes);
   const quota = changes[quotaFlag];
   // Unsetting the quota restores e2d's default.
   const refusal =
@@ -46,12 +51,12 @@ export async function flagChange(
     ...before,
     flags: withChanges(before.flags, changes),
   });
-  const what = `etcd with ${flagsInWords(changes)}`;
+  const what = `etcd with ${describeEtcdFlags(changes)}`;
   return { what, changed, awaited: { flags: changes } };
 }
 
 async function largestDatabase({ etcd, bounds, known: { endpoints } }: Reached): Promise<number> {
-  const { statuses } = await lookAtCluster({ own: etcd, endpoints }, bounds.signal);
+  const { statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
   return Math.max(0, ...Object.values(statuses).map(({ dbSizeBytes }) => dbSizeBytes));
 }
 

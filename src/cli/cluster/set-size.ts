@@ -1,4 +1,4 @@
-import type { ClusterOrders } from '../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../machines/cluster-orders.ts';
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
 import { planSize, type SizePlan, type SizeStep } from '../../../machines/membership/plan-size.ts';
 import { seatsOf } from '../../../machines/membership/size.ts';
@@ -10,13 +10,13 @@ import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
+import { probeCluster } from '../../etcd/membership/hand-over.ts';
 import { orderSize, readOrders } from '../../etcd/membership/member-orders.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkSize } from '../../rolling-restart/preflight/check-request.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { isOn } from '../own-flags.ts';
@@ -24,7 +24,7 @@ import type { Session } from '../session.ts';
 import { callerOf } from './caller.ts';
 import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch } from './operator-watch.ts';
-import { underWayInWords } from './order-in-words.ts';
+import { describeActiveRequests } from './order-in-words.ts';
 import { standingBy } from './standing-by.ts';
 import type { Bounds, KnownHere, Reached } from './through-quorum.ts';
 
@@ -38,7 +38,7 @@ export async function setSize(
   const { terminal } = invocation;
   const { record, orders } = await readOrders(etcd, bounds);
   const plan = await planFor({ ...record, wantedSize: size }, etcd, { ...known, bounds });
-  const steps = [...underWayInWords(orders), ...planInWords(plan)];
+  const steps = [...describeActiveRequests(orders), ...describeSizePlan(plan)];
   terminal.out(steps.map(harmless).join('\n').concat('\n'));
   const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
   enforcePreflight(await checkSize(size, record, parts), terminal.err);
@@ -61,16 +61,16 @@ export async function refuseBlockedSize(size: number, { etcd, bounds, known }: R
 }
 
 async function planFor(
-  size: ClusterOrders,
+  size: ClusterDesiredState,
   etcd: EtcdEndpoint,
   { endpoints, report, bounds }: KnownHere & { readonly bounds: Bounds },
 ): Promise<SizePlan> {
-  const { members, statuses } = await lookAtCluster({ own: etcd, endpoints }, bounds.signal);
+  const { members, statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
   const sight = { ...size, members, statuses, peers: [], places: report?.members ?? [] };
   return planSize(sight, standingBy(report, members, size));
 }
 
-function planInWords({ members, margin, steps }: SizePlan): readonly string[] {
+function describeSizePlan({ members, margin, steps }: SizePlan): readonly string[] {
   const now = `The cluster has ${membersInWords(members, margin)}.`;
   if (steps.length === 0) return [`${now} That is as many as it is to have.`];
   const missing = steps.filter(({ name }) => name === null).length;
@@ -100,7 +100,7 @@ async function askFor(size: number, invocation: Invocation, signal: AbortSignal)
   await confirm({
     sentence: `The cluster is to have ${countOf(size, 'member')}.`,
     word: String(size),
-    command: callWith('--yes', invocation),
+    command: commandLineWith('--yes', invocation),
     terminal: invocation.terminal,
     signal,
   });

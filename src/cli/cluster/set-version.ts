@@ -1,11 +1,11 @@
 import { minorOf, stepBetween } from '../../../machines/versions/fit.ts';
-import { wayBetween } from '../../../machines/versions/way.ts';
+import { versionPathBetween } from '../../../machines/versions/way.ts';
 import { cacheDirOf } from '../../etcd/binaries/cache.ts';
 import { changeToVersion, newestOf, planVersion } from '../../rolling-restart/plan-version.ts';
 import type { Invocation } from '../command.ts';
 import type { Session } from '../session.ts';
 import { moveKeys } from './move-keys.ts';
-import { type Change, orderChange } from './order-settings.ts';
+import { type Change, requestSettingsChange } from './order-settings.ts';
 import type { Reached } from './through-quorum.ts';
 
 /**
@@ -22,7 +22,7 @@ export async function setVersion(
   const cacheDir = cacheDirOf(session.environment);
   const plan = await planVersion(asked, { etcd, endpoints: known.endpoints, cacheDir, bounds });
   if ('why' in plan) {
-    if (flags !== undefined) await orderChange(flags, invocation, session, reached);
+    if (flags !== undefined) await requestSettingsChange(flags, invocation, session, reached);
     return moveKeys(plan, invocation, session, reached);
   }
   const { from, to, via, isKnown } = plan;
@@ -42,7 +42,7 @@ export async function setVersion(
     told,
     awaited: { ...flags?.awaited, version: to },
   };
-  await orderChange(change, invocation, session, reached);
+  await requestSettingsChange(change, invocation, session, reached);
 }
 
 /** Describes whether the version change can be rolled back, and until when. */
@@ -56,7 +56,7 @@ function wayBack(from: string, to: string): readonly string[] {
     ];
   }
   const way =
-    'versions' in wayBetween(to, from, newestOf)
+    'versions' in versionPathBetween(to, from, newestOf)
       ? `${before} can be ordered again`
       : 'only a snapshot leads back';
   return [

@@ -3,7 +3,7 @@ import { badConfig } from '../../config/bad-config.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag, refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';
-import { orderChange } from './order-settings.ts';
+import { requestSettingsChange } from './order-settings.ts';
 import { flagChange } from './set-settings.ts';
 import { refuseBlockedSize, setSize } from './set-size.ts';
 import { setVersion } from './set-version.ts';
@@ -29,7 +29,8 @@ export async function run(invocation: Invocation): Promise<number> {
       }
       if (version !== undefined) {
         await setVersion({ asked: version, flags: change }, invocation, session, reached);
-      } else if (change !== undefined) await orderChange(change, invocation, session, reached);
+      } else if (change !== undefined)
+        await requestSettingsChange(change, invocation, session, reached);
       if (size !== undefined) await setSize(size, invocation, session, reached);
       return 0;
     }),

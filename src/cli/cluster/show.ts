@@ -2,7 +2,7 @@ import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { seatsOf } from '../../../machines/membership/size.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
+import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
 import { harmless } from '../../errors/shown.ts';
 import { type OrderedMembers, readOrders } from '../../etcd/membership/member-orders.ts';
@@ -21,7 +21,7 @@ export async function run(invocation: Invocation): Promise<number> {
       const { members } = await own.memberList(bounds);
       const names = members.map(memberName).toSorted();
       const { requiredSize, wantedSize = null } = ordered.record;
-      const { flags: etcd, version } = settingsOrdered(ordered.record);
+      const { flags: etcd, version } = lastRequestedSettings(ordered.record);
       const restarts = known.report?.cluster.restarts ?? null;
       const sizes = { requiredSize, wantedSize };
       const told = { etcd, etcdVersion: version ?? null, restarts, orders: ordered.orders };

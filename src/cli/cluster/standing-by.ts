@@ -1,5 +1,5 @@
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
-import { isBeside } from '../../../machines/quorum.ts';
+import { isNodeOfMember } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 
 /** Returns the standby nodes that could join, according to gossip. May include the queried node. */
@@ -17,7 +17,7 @@ export function standingBy(
     ...peers.filter(({ liveness, status }) => liveness === 'alive' && status === 'surveying'),
   ];
   return nodes
-    .filter((node) => !members.some((member) => isBeside(node, member)))
+    .filter((node) => !members.some((member) => isNodeOfMember(node, member)))
     .map(({ name }) => name)
     .filter((name) => !leaving.some((one) => one.name === name))
     .toSorted();

@@ -11,10 +11,10 @@ import {
   type EtcdCluster,
   type HandedOver,
   handOver,
-  lookAtCluster,
+  probeCluster,
 } from '../../etcd/membership/hand-over.ts';
 import type { Invocation } from '../command.ts';
-import { refuseChangeByShadow, withOwnCluster } from '../etcd/own-cluster.ts';
+import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 
@@ -32,7 +32,7 @@ interface SwitchoverReport {
 
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, (session) => {
-    refuseChangeByShadow(invocation, session);
+    refuseChangeInObserveMode(invocation, session);
     return withOwnCluster(invocation, session, async (cluster) => {
       await switchOver(cluster, invocation, session.signal);
       return 0;
@@ -52,7 +52,7 @@ async function switchOver(
     else if (report !== undefined) terminal.out(`${JSON.stringify(report, null, 2)}\n`);
   };
   const wanted = ownFlag('to', invocation) as string | undefined;
-  const seen = await lookAtCluster(cluster, signal);
+  const seen = await probeCluster(cluster, signal);
   const decision = decideSwitchover(seen, wanted ?? null);
   if (decision.kind === 'refused') throw refused(decision);
   const from = memberName(decision.leader);

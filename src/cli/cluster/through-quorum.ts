@@ -5,11 +5,11 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { isForUsers, toEtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { isEtcdAuthError, toEtcdFault } from '../../etcd/client/etcd-fault.ts';
 import { requireQuorumOf } from '../../etcd/client/quorum-of.ts';
 import type { NodeAddress } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
-import { refuseChangeByShadow, withOwnCluster } from '../etcd/own-cluster.ts';
+import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
 import type { Session } from '../session.ts';
 
 export interface Bounds {
@@ -39,14 +39,14 @@ export interface Reached {
 /**
  * Runs `work` with a member that has quorum. Tries the node's own member first, then the others
  * that its e2d knows, because its own etcd may be under maintenance. Rejects with `E2D_ETCD_FAILED`
- * if there is none, and with the error of `refuseChangeByShadow`.
+ * if there is none, and with the error of `refuseChangeInObserveMode`.
  */
 export async function throughQuorum<T>(
   invocation: Invocation,
   session: Session,
   work: (etcd: EtcdEndpoint, bounds: Bounds, known: KnownHere) => Promise<T>,
 ): Promise<T> {
-  refuseChangeByShadow(invocation, session);
+  refuseChangeInObserveMode(invocation, session);
   const bounds = { signal: session.signal, timeoutMs: 5_000 };
   return withOwnCluster(invocation, session, async ({ own, endpoints }, node) => {
     const askAgain = async () => (await node()).report;
@@ -67,10 +67,10 @@ export async function throughQuorum<T>(
         return work(etcd, bounds, { endpoints, everywhere, report, address, askAgain });
       faults.push(fault.problem);
     }
-    if (report === null && clusterId === null) throw nobodyHere(own.url);
+    if (report === null && clusterId === null) throw noLocalNodeError(own.url);
     // Without the CA no handshake can succeed, so even a timeout says nothing about quorum.
     const lacksCa = isSecure(own.url) && session.values['ca-cert'] === undefined;
-    const answers = lacksCa ? [] : faults.filter((fault) => !isAccessFault(fault));
+    const answers = lacksCa ? [] : faults.filter((fault) => !isAccessError(fault));
     throw answers.length === 0 ? withoutAccess(faults[0]) : withoutQuorum(answers[0]);
   });
 }
@@ -95,7 +95,7 @@ function placesIn(report: StatusReport | null): Places {
 }
 
 /** With neither a running e2d nor a stored identity, the data directory is probably wrong. */
-function nobodyHere(url: string): E2dError {
+function noLocalNodeError(url: string): E2dError {
   return new E2dError(`No e2d has this data dir, and no etcd that serves is at ${url}.`, {
     code: 'E2D_ETCD_FAILED',
     remedy: 'Name the data dir of the node with --data-dir, or another node with --endpoint.',
@@ -103,9 +103,9 @@ function nobodyHere(url: string): E2dError {
 }
 
 /** A failed connection or a rejected user says nothing about quorum. */
-function isAccessFault(problem: unknown): boolean {
+function isAccessError(problem: unknown): boolean {
   const fault = toEtcdFault(problem);
-  return fault.code === 'unavailable' || isForUsers(fault);
+  return fault.code === 'unavailable' || isEtcdAuthError(fault);
 }
 
 function withoutAccess(cause: unknown): E2dError {

@@ -7,14 +7,14 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import type { FeedLine } from '../../playground/feed.ts';
-import { obstacleToCuts } from '../../playground/network.ts';
+import { partitionBlocker } from '../../playground/network.ts';
 import { play } from '../../playground/play.ts';
 import { Playground, type PlaygroundOptions } from '../../playground/playground.ts';
 import { clearLeftovers } from '../../playground/sandbox.ts';
 import { stories } from '../../playground/stories.ts';
 import type { ScriptName } from '../../playground/story-names.ts';
 import { scriptNames } from '../../playground/story-names.ts';
-import { tellStory } from '../../playground/tell-story.ts';
+import { runStory } from '../../playground/tell-story.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
@@ -23,7 +23,7 @@ import { isStatusReport } from '../status/report-shape.ts';
 import { listenForHangUp, listenForStop } from '../stop-signals.ts';
 
 /** A story needs a leader, and enough other nodes to keep quorum without it. */
-const leastForStories = 3;
+const minStoryNodes = 3;
 
 type Start = (onFeed: (line: FeedLine) => void) => Promise<Playground>;
 
@@ -42,9 +42,9 @@ export async function run(invocation: Invocation): Promise<number> {
     const size = Number(ownFlag('nodes', invocation));
     const given = ownFlag('keep', invocation);
     const keep = typeof given === 'string' ? resolve(given) : null;
-    if (script !== undefined && size < leastForStories) throw tooSmall(size);
+    if (script !== undefined && size < minStoryNodes) throw tooSmall(size);
     if (script !== undefined && keep !== null) throw keepsNothing();
-    const screen = script === undefined ? terminalOrRefusal() : null;
+    const screen = script === undefined ? requireTerminal() : null;
     const { dir } = await locateEtcd({
       ...search,
       onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
@@ -71,7 +71,7 @@ function list(out: (text: string) => void): number {
 }
 
 function tooSmall(size: number): E2dError {
-  return new E2dError(`A story takes at least ${leastForStories} nodes, not ${size}.`, {
+  return new E2dError(`A story takes at least ${minStoryNodes} nodes, not ${size}.`, {
     code: 'E2D_BAD_CONFIG',
     remedy: 'Leave --nodes out, or give 3 or 5.',
   });
@@ -84,7 +84,7 @@ interface Telling {
 }
 
 async function tell(script: ScriptName, { start, signal, out }: Telling): Promise<number> {
-  const obstacle = obstacleToCuts();
+  const obstacle = partitionBlocker();
   const print = (line: string) => out(`${line}\n`);
   let failed = 0;
   try {
@@ -92,7 +92,7 @@ async function tell(script: ScriptName, { start, signal, out }: Telling): Promis
       if (story.needsCuts && obstacle !== null) {
         print(`Story ${story.name} cannot be told here. ${obstacle}`);
         if (script !== 'all') failed += 1;
-      } else if (!(await tellStory(story, { start, print, signal }))) failed += 1;
+      } else if (!(await runStory(story, { start, print, signal }))) failed += 1;
     }
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -105,7 +105,7 @@ async function tell(script: ScriptName, { start, signal, out }: Telling): Promis
 }
 
 /** Returns the terminal's streams. Throws `E2D_NO_TERMINAL` if there is no usable terminal. */
-function terminalOrRefusal() {
+function requireTerminal() {
   const { stdin: input, stdout: output } = process;
   if (input.isTTY === true && output.isTTY === true && process.env['TERM'] !== 'dumb') {
     return {

@@ -2,7 +2,12 @@ import { systemClock } from '../../clock/clock.ts';
 import { deadline } from '../../clock/deadline.ts';
 import { openFindings } from '../../config/given.ts';
 import { type HostEnvironment, thisMachine } from '../../config/host-environment.ts';
-import { type CommandLine, loadValues, loadWays, loggingOf } from '../../config/load-config.ts';
+import {
+  type CommandLine,
+  loadLocalAccessConfig,
+  loadValues,
+  loggingOf,
+} from '../../config/load-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { redactedConfig } from '../../config/redact.ts';
 import { fromVariables } from '../../config/variables.ts';
@@ -10,13 +15,13 @@ import { explainDiskTrouble } from '../../errors/disk-trouble.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Log } from '../../log/create-log.ts';
 import { NodeControl } from '../../node/control.ts';
-import { endLeftOver } from '../../node/end-left-over.ts';
+import { stopLeftoverEtcd } from '../../node/end-left-over.ts';
 import type { RunParts } from '../../node/run.ts';
 import { Owned } from '../../runtime/owned.ts';
 import { awaitConfig } from '../await-config.ts';
 import type { Invocation } from '../command.ts';
 import { remedyOf } from '../present-error.ts';
-import { leadHere } from '../status/lead-here.ts';
+import { addNodeFlags } from '../status/lead-here.ts';
 import { listenForStop } from '../stop-signals.ts';
 
 /** How long the process may stay alive after its work is done, if a resource was not closed. */
@@ -46,7 +51,7 @@ export async function run(invocation: Invocation): Promise<number> {
       onMissing: async (sentence) => {
         log ??= await openLog(await earlyLogging(flags, environment), complete);
         log.warn(`Waiting for what the configuration names: ${sentence}`);
-        const ways = await loadWays(flags, environment).catch(() => null);
+        const ways = await loadLocalAccessConfig(flags, environment).catch(() => null);
         // In observe mode, e2d must not create a data directory.
         if (ways === null || ways.observes) return;
         control ??= await openControl(log);
@@ -54,9 +59,9 @@ export async function run(invocation: Invocation): Promise<number> {
       },
     });
     if (config === null) {
-      const ways = await loadWays(flags, environment).catch(() => null);
+      const ways = await loadLocalAccessConfig(flags, environment).catch(() => null);
       // In observe mode, a running etcd belongs to another manager.
-      if (ways !== null && !ways.observes) await endLeftOver(ways);
+      if (ways !== null && !ways.observes) await stopLeftoverEtcd(ways);
       return 0;
     }
     log = await openLog(config, complete);
@@ -71,7 +76,7 @@ export async function run(invocation: Invocation): Promise<number> {
   } finally {
     await owned.release();
     release();
-    if (invocation.terminal.ownsProcess) endThoughSomethingIsLeft(log);
+    if (invocation.terminal.ownsProcess) forceExitAfterLinger(log);
   }
 }
 
@@ -126,7 +131,7 @@ function completeFor(
   { env }: HostEnvironment,
 ): (text: string) => string {
   const given = [...fromVariables(env, openFindings()), ...flags.given];
-  return (text) => leadHere(text, { commands, flags: { ...flags, given } });
+  return (text) => addNodeFlags(text, { commands, flags: { ...flags, given } });
 }
 
 /** Returns the log settings, or the defaults while the config file is missing. */
@@ -140,7 +145,7 @@ async function earlyLogging(flags: CommandLine, environment: HostEnvironment): P
 }
 
 /** Forces the process to exit if it is still alive after `lingerMs`. */
-function endThoughSomethingIsLeft(log: Log | null): void {
+function forceExitAfterLinger(log: Log | null): void {
   const timer = setTimeout(() => {
     const left = process.getActiveResourcesInfo();
     log?.error({ left }, 'Something did not end with the node.');

@@ -32,7 +32,7 @@ async function runOne(seed: number, invocation: Invocation): Promise<number> {
     );
   }
   if (!hasFailed(result)) return 0;
-  if (isOn('shrink', invocation)) await shrinkAndTell(result, terminal);
+  if (isOn('shrink', invocation)) await shrinkAndReport(result, terminal);
   return 1;
 }
 
@@ -60,7 +60,7 @@ function sentenceOf({
   return `Seed ${seed} holds: ${size} nodes, ${steps} steps, ${acknowledged} writes acknowledged; ${end} (trace ${traceHash}).`;
 }
 
-async function shrinkAndTell(failed: ScenarioResult, terminal: Terminal): Promise<void> {
+async function shrinkAndReport(failed: ScenarioResult, terminal: Terminal): Promise<void> {
   const { scenario, result, runs } = await shrink(drawScenario(failed.seed), failed, {
     onRun: (left) => {
       if (terminal.errIsTerminal) terminal.err(`\r${left} faults left `);

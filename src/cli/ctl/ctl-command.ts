@@ -1,7 +1,7 @@
 import { integer, matching } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
-import { store, whichNode } from '../common-flags.ts';
+import { nodeSelectionFlags, store } from '../common-flags.ts';
 
 const { 'snapshot-backup-url': _, ...keysToStore } = store;
 
@@ -28,7 +28,7 @@ export const ctlCommand: Command = {
       help: 'for restore-backup: the lineage whose later writes you give up, where one is alive',
     }),
     ...keysToStore,
-    ...whichNode,
+    ...nodeSelectionFlags,
   },
   argument: {
     name: 'COMMAND',

@@ -12,7 +12,7 @@ import { addCommand, removeCommand, writeSpec } from '../../control-store/files/
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import { releasedVersions } from '../../etcd/binaries/releases.ts';
-import { askHere } from '../client/ask-reports.ts';
+import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag, usageError } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
@@ -42,7 +42,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const work = Object.hasOwn(works, command) ? works[command] : undefined;
     if (work === undefined)
       throw usageError(`unknown command ${JSON.stringify(command)}`, invocation);
-    const named = await storeMeant(invocation, session);
+    const named = await selectedStoreUrl(invocation, session);
     invocation.terminal.out(`Backup Store: ${harmless(named)}\n`);
     const { objects, missing } = await open(named, session, invocation);
     try {
@@ -56,13 +56,13 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-async function storeMeant(
+async function selectedStoreUrl(
   invocation: Invocation,
   { values, environment }: Session,
 ): Promise<string> {
   const given = ownFlag('backup-store', invocation) ?? values['snapshot-backup-url'];
   if (given !== undefined) return String(given);
-  const here = await askHere(resolvePaths(values, environment).stateDir);
+  const here = await askLocalStatus(resolvePaths(values, environment).stateDir);
   return here?.snapshots?.storeUrl ?? '/backups';
 }
 

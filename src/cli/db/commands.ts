@@ -2,9 +2,9 @@ import { choice, integer, matching } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Argument, Command } from '../command.ts';
-import { json, ownEtcd, whichNode } from '../common-flags.ts';
+import { json, nodeSelectionFlags, ownEtcd } from '../common-flags.ts';
 
-const reach = { ...ownEtcd, ...whichNode, ...remoteFlags };
+const reach = { ...ownEtcd, ...nodeSelectionFlags, ...remoteFlags };
 const oneTable: Argument = { name: 'NAMESPACE TABLE', count: 2 };
 const column = matching(/^[A-Za-z][\w-]*$/, 'the name of a column', 'COLUMN');
 

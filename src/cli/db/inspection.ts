@@ -5,7 +5,7 @@ import { type FoundTable, Inspector } from '../../e2db/inspect.ts';
 import type { Query } from '../../e2db/query.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
-import { wayToEtcd } from '../etcd/own-cluster.ts';
+import { resolveEtcdAccess } from '../etcd/own-cluster.ts';
 import { ownFlag } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 
@@ -15,7 +15,7 @@ export async function inspecting(
   work: (inspector: Inspector) => Promise<void>,
 ): Promise<number> {
   return inSession(invocation, async (session) => {
-    const { url, tls } = await wayToEtcd(invocation, session);
+    const { url, tls } = await resolveEtcdAccess(invocation, session);
     // If given credentials, etcd3 would use TLS even on a plain HTTP port.
     const shown = url.startsWith('https:') &&
       tls && {

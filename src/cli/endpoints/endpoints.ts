@@ -17,7 +17,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const format = ownFlag('format', invocation) as EndpointFormat;
   const textOf = (report: StatusReport) => renderEndpoints(servingMembers(report), format);
   let told = textOf(await askStatus(node, { timeoutMs }));
-  if (told === null) throw nobodyServes();
+  if (told === null) throw noEndpointsError();
   terminal.out(told);
   if (!isOn('watch', invocation)) return 0;
   const { stop, release } = listenForStop();
@@ -36,7 +36,7 @@ export async function run(invocation: Invocation): Promise<number> {
   }
 }
 
-function nobodyServes(): E2dError {
+function noEndpointsError(): E2dError {
   return new E2dError('No member of the cluster is known to serve clients now.', {
     code: 'E2D_NO_ENDPOINTS',
     remedy: 'Look at "e2d status", which says what the cluster waits for.',

@@ -1,7 +1,7 @@
 import { badConfig } from '../../config/bad-config.ts';
 import { createEtcdEndpoint } from '../../etcd/client/create-endpoint.ts';
 import { hasJsonGateway } from '../../etcd/client/json-gateway.ts';
-import { provenE2dUsers } from '../../etcd/users/e2d-users.ts';
+import { verifiedE2dUsers } from '../../etcd/users/e2d-users.ts';
 import { enableAuth } from '../../etcd/users/enable-auth.ts';
 import { serverKeyOf } from '../../etcd/users/server-key.ts';
 import type { Invocation } from '../command.ts';
@@ -72,7 +72,7 @@ async function status({ tls, admin, endpoint, ownUser, bounds }: EtcdAsUser) {
   );
   const { members } = await endpoint.memberList(bounds);
   const serverKeyAt = (url: string) => serverKeyOf(url, tls, bounds);
-  const known = await provenE2dUsers(endpoint, { members, serverKeyAt, bounds });
+  const known = await verifiedE2dUsers(endpoint, { members, serverKeyAt, bounds });
   const e2d = [...known].map(([memberId, { user, node }]) => ({ memberId, user, node }));
   const head = enabled
     ? 'etcd answers its users only.'

@@ -1,7 +1,7 @@
 import { directory, integer } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
-import { ownEtcd, store, whichNode } from '../common-flags.ts';
+import { nodeSelectionFlags, ownEtcd, store } from '../common-flags.ts';
 
 /** Backup commands compatible with current and former CKE versions, in help order. */
 export const etcdBackupCommands: readonly Command[] = [
@@ -20,7 +20,7 @@ export const etcdBackupCommands: readonly Command[] = [
         default: '10',
       }),
       ...ownEtcd,
-      ...whichNode,
+      ...nodeSelectionFlags,
     },
     examples: [
       {
@@ -34,7 +34,7 @@ export const etcdBackupCommands: readonly Command[] = [
   {
     words: ['etcd', 'backup'],
     summary: 'list the snapshots of the store as CKE does, or get one into this directory',
-    flags: { ...store, ...whichNode },
+    flags: { ...store, ...nodeSelectionFlags },
     argument: { name: 'list|get NAME', many: true, offers: ['list', 'get'] },
     examples: [
       { does: 'Their names, as JSON', line: 'e2d etcd backup list' },

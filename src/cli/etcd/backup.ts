@@ -5,7 +5,7 @@ import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
-import { inStore, tellProblems } from '../snapshot/session.ts';
+import { inStore, printWarnings } from '../snapshot/session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const [action, name, ...surplus] = invocation.args;
@@ -17,7 +17,7 @@ export async function run(invocation: Invocation): Promise<number> {
   }
   return inStore(invocation, async ({ snapshots, signal, environment }) => {
     const { entries, problems } = await snapshots.catalogue.list({ signal });
-    tellProblems(problems, invocation);
+    printWarnings(problems, invocation);
     const backups = backupsIn(entries);
     if (name === undefined) {
       const names = [...backups.keys()];

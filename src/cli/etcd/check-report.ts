@@ -1,10 +1,14 @@
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { type DataVerdict, judgeData } from '../../../machines/membership/judge-data.ts';
 import { knownOn } from '../../../machines/versions/hazards.ts';
-import { type Finding, knownAgainst, soundVersionAfter } from '../../../machines/versions/known.ts';
+import {
+  type Finding,
+  knownProblemsOf,
+  nearestSafeVersion,
+} from '../../../machines/versions/known.ts';
 import { harmless } from '../../errors/shown.ts';
 import type { Alarm } from '../../etcd/client/endpoint.ts';
-import { copiesInWords, type MemberComparison } from '../../member/compare-members.ts';
+import { describePossibleCopies, type MemberComparison } from '../../member/compare-members.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** What `--json` prints. */
@@ -41,8 +45,8 @@ export function checkReport({ alarms, comparison, newestOf }: Checked): CheckRep
     .toSorted((a, b) => a.name.localeCompare(b.name));
   const running = [...new Set(members.flatMap(({ version }) => version ?? []))].toSorted();
   const versions = running.map((version): VersionReport => {
-    const findings = knownAgainst(version);
-    const mendedBy = findings.length === 0 ? null : soundVersionAfter(version, newestOf);
+    const findings = knownProblemsOf(version);
+    const mendedBy = findings.length === 0 ? null : nearestSafeVersion(version, newestOf);
     return { version, findings, mendedBy };
   });
   const verdict = judgeData(comparison.members);
@@ -112,10 +116,10 @@ function dataInWords({ data, members }: CheckReport): string {
         ? 'There is no other member to compare its data with.'
         : `All members have the same data, ${at}.`;
     case 'differing': {
-      const whose = `The data of ${inSeries(data.names)} differs from that of most members, ${at}`;
+      const whose = `The data of ${joinWithAnd(data.names)} differs from that of most members, ${at}`;
       return data.copies === undefined
         ? `${whose}: "e2d node replace ${data.names[0]}" has that member join anew.`
-        : `${whose}, ${copiesInWords(data.copies)}.`;
+        : `${whose}, ${describePossibleCopies(data.copies)}.`;
     }
     case 'disputed':
       return `The members' data differs ${at}, and no majority has the same: nobody can tell which is right.`;

@@ -51,7 +51,7 @@ interface Authorities {
 }
 
 /** Implements the `issue` and `root-issue` commands. */
-export async function issueAndTell(
+export async function issueAndPrint(
   user: string,
   lifetimeMs: number,
   invocation: Invocation,

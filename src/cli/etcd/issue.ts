@@ -1,7 +1,7 @@
 import { rootUser } from '../../etcd/users/ensure-users.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag, refuseBadFlags } from '../own-flags.ts';
-import { badUser, issueAndTell } from './issue-user.ts';
+import { badUser, issueAndPrint } from './issue-user.ts';
 
 /** Does not check that the user exists, because etcd may be down or the user may be added later. */
 export async function run(invocation: Invocation): Promise<number> {
@@ -10,5 +10,5 @@ export async function run(invocation: Invocation): Promise<number> {
   if (user === rootUser) {
     throw badUser(user, '"e2d etcd root-issue" issues one for root, for two hours.');
   }
-  return issueAndTell(user, Number(ownFlag('ttl', invocation)), invocation);
+  return issueAndPrint(user, Number(ownFlag('ttl', invocation)), invocation);
 }

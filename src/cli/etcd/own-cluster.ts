@@ -9,10 +9,10 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointTls } from '../../etcd/client/connection.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { createReadingPool } from '../../etcd/client/reading-endpoint.ts';
+import { createReadOnlyPool } from '../../etcd/client/reading-endpoint.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import type { EtcdCluster } from '../../etcd/membership/hand-over.ts';
-import { askHere, askStatus } from '../client/ask-reports.ts';
+import { askLocalStatus, askStatus } from '../client/ask-reports.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { loadNodeConfig } from '../load-node-config.ts';
@@ -30,10 +30,10 @@ export async function nodeConfigOf(
   session: Session,
 ): Promise<NodeConfig> {
   if (session.values.observe) throw onlyObserves();
-  return configHere(invocation, session);
+  return loadLocalNodeConfig(invocation, session);
 }
 
-async function configHere(
+async function loadLocalNodeConfig(
   { flags }: Pick<Invocation, 'flags'>,
   { values, environment }: Session,
 ): Promise<NodeConfig> {
@@ -48,7 +48,7 @@ async function configHere(
     environment,
   );
   const isTold = flags.given.some(({ option }) => ['host', 'client-addr'].includes(option));
-  const running = isTold ? null : await askHere(config.stateDir);
+  const running = isTold ? null : await askLocalStatus(config.stateDir);
   if (running === null) return config;
   return { ...config, urls: { ...config.urls, clientAdvertise: running.etcd.clientUrl } };
 }
@@ -57,7 +57,7 @@ async function configHere(
  * Throws `E2D_ONLY_OBSERVES` if a command would change the cluster in observe mode. Call it before
  * showing a plan or asking for confirmation.
  */
-export function refuseChangeByShadow(invocation: Invocation, { values }: Session): void {
+export function refuseChangeInObserveMode(invocation: Invocation, { values }: Session): void {
   const isChange = ['yes', 'dry-run'].some((flag) => flag in invocation.command.flags);
   if (values.observe && isChange && !isOn('dry-run', invocation)) throw onlyObserves();
 }
@@ -95,14 +95,14 @@ export async function withOwnCluster<T>(
   session: Session,
   work: (cluster: EtcdCluster, node: () => Promise<ReachedNode>) => Promise<T>,
 ): Promise<T> {
-  const { url, tls, node } = await wayToEtcd(invocation, session);
+  const { url, tls, node } = await resolveEtcdAccess(invocation, session);
   const options = { timeoutMs: callTimeoutMs, ...(tls && { tls }) };
   let isRefused = false;
   const onRefused = () => {
     isRefused = true;
   };
   const endpoints = session.values.observe
-    ? createReadingPool(options, onRefused)
+    ? createReadOnlyPool(options, onRefused)
     : createEndpointPool(options);
   try {
     return await work({ own: endpoints.at(url), endpoints }, node);
@@ -114,9 +114,9 @@ export async function withOwnCluster<T>(
 }
 
 /** Finds a node's etcd as `withOwnCluster` does, for callers that open their own connection. */
-export async function wayToEtcd(invocation: Invocation, session: Session): Promise<Way> {
+export async function resolveEtcdAccess(invocation: Invocation, session: Session): Promise<Way> {
   const isAfar = ownFlag('endpoint', invocation) !== undefined;
-  return (isAfar ? wayThere : wayHere)(invocation, session);
+  return (isAfar ? remoteEtcdAccess : localEtcdAccess)(invocation, session);
 }
 
 function onlyObserves(): E2dError {
@@ -131,21 +131,21 @@ interface Way {
   readonly node: () => Promise<ReachedNode>;
 }
 
-async function wayHere(invocation: Invocation, session: Session): Promise<Way> {
-  const { stateDir, tls, urls } = await configHere(invocation, session);
+async function localEtcdAccess(invocation: Invocation, session: Session): Promise<Way> {
+  const { stateDir, tls, urls } = await loadLocalNodeConfig(invocation, session);
   await checkClientTls(tls, systemClock.wallTime());
   return {
     url: urls.clientAdvertise,
     tls: (await endpointTls(tls)).tls,
     async node() {
-      const report = await askHere(stateDir).catch(() => null);
+      const report = await askLocalStatus(stateDir).catch(() => null);
       const remembered = await readIdentity(stateDir).catch(() => null);
       return { report, address: stateDir, clusterId: remembered?.clusterId ?? null };
     },
   };
 }
 
-async function wayThere(
+async function remoteEtcdAccess(
   invocation: Invocation,
   { values, environment, signal }: Session,
 ): Promise<Way> {

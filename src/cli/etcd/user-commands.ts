@@ -2,9 +2,9 @@ import { parseDurationMs } from '../../config/durations.ts';
 import { choice, type Kind, text } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Argument, Command } from '../command.ts';
-import { etcdAsE2d, json, pick, whichNode } from '../common-flags.ts';
+import { etcdAsE2d, json, nodeSelectionFlags, pick } from '../common-flags.ts';
 
-const authority = { ...pick('ca-cert', 'ca-key'), ...whichNode };
+const authority = { ...pick('ca-cert', 'ca-key'), ...nodeSelectionFlags };
 const lifeKind: Kind<number> = {
   allowed: 'a duration from 1m to 100y, such as 24h, 90d or 10y',
   placeholder: 'DURATION',

@@ -39,7 +39,7 @@ export interface Topic {
 
 /** Returns all topics, in display order. */
 export function topicsOf(charts: readonly Chart[]): readonly Topic[] {
-  const book = readBook(charts);
+  const book = indexCharts(charts);
   const topics = [
     ...Object.entries(rules).map(([id, sentence]) => ruleTopic(book, id, sentence)),
     ...Object.entries(statusSentences).map(([id, sentence]) => topic('status word', id, sentence)),
@@ -69,7 +69,7 @@ interface Book {
   readonly transitions: readonly ChartTransition[];
 }
 
-function readBook(charts: readonly Chart[]): Book {
+function indexCharts(charts: readonly Chart[]): Book {
   const states = charts.flatMap(({ root }) => withDescendants(root));
   return { states, transitions: states.flatMap(({ transitions }) => transitions) };
 }

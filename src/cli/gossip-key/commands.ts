@@ -1,7 +1,7 @@
 import { duration, file } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
-import { json, pick, whichNode } from '../common-flags.ts';
+import { json, nodeSelectionFlags, pick } from '../common-flags.ts';
 
 const output = option(file, {
   group: 'Output',
@@ -30,7 +30,7 @@ export const gossipKeyCommands: readonly Command[] = [
   {
     words: ['gossip-key', 'derive'],
     summary: "write the gossip key that a CA's key gives",
-    flags: { ...pick('ca-key'), ...whichNode, output },
+    flags: { ...pick('ca-key'), ...nodeSelectionFlags, output },
     examples: [{ does: 'Into ./gossip.key', line: 'e2d gossip-key derive --ca-key ca.key' }],
     load: () => import('./derive.ts'),
   },
@@ -38,7 +38,7 @@ export const gossipKeyCommands: readonly Command[] = [
     words: ['gossip-key', 'list'],
     summary: 'show the ids of the gossip keys that the node on this machine accepts',
     flags: {
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
       timeout: option(duration(1), {
         group: 'Output',

@@ -3,7 +3,7 @@ import { thisMachine } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { controlSocketOf, resolvePaths } from '../../config/paths.ts';
 import type { GossipKeysReport } from '../../peers/gossip-keys.ts';
-import { otherVersion } from '../client/ask-reports.ts';
+import { versionMismatchError } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
@@ -23,7 +23,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const socket = controlSocketOf(stateDir);
   const answer = await askNode(socket, { method: 'gossipKeys' }, { timeoutMs });
   const report = reportSchema.safeParse(answer);
-  if (!report.success) throw otherVersion(stateDir);
+  if (!report.success) throw versionMismatchError(stateDir);
   const asJson = isOn('json', invocation);
   terminal.out(asJson ? `${JSON.stringify(report.data, null, 2)}\n` : renderKeys(report.data));
   return 0;

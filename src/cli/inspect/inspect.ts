@@ -7,7 +7,7 @@ import { askInspection } from '../client/ask-reports.ts';
 import { askedNode } from '../client/asked-node.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn, ownFlag, usageError } from '../own-flags.ts';
-import { reportLeadingHere } from '../status/lead-here.ts';
+import { reportWithNodeFlags } from '../status/lead-here.ts';
 import { listenForHangUp, listenForStop } from '../stop-signals.ts';
 import { withCurrentIds } from './older-report.ts';
 import { captionOf, pictureFormats, renderPicture, subjectNamed } from './picture.ts';
@@ -68,7 +68,7 @@ async function asker(invocation: Invocation): Promise<AskInspection> {
   const isForPeople = formatOf(invocation) !== 'json';
   return async (options = {}) => {
     const report = await askInspection(node, { timeoutMs, ...options });
-    return isForPeople ? reportLeadingHere(withCurrentIds(report), invocation) : report;
+    return isForPeople ? reportWithNodeFlags(withCurrentIds(report), invocation) : report;
   };
 }
 

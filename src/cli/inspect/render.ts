@@ -2,7 +2,7 @@ import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { ownChartHash } from '../../node/chart-hash.ts';
 import { pathText } from '../../node/reports/path-text.ts';
 import type { Subject } from '../../visualize/views.ts';
-import { clusterInWords, quorumInWords } from '../status/cluster-words.ts';
+import { clusterInWords, describeQuorum } from '../status/cluster-words.ts';
 import { memberLines, peerLines } from '../status/render.ts';
 import { type Block, blocksOf, recordingText, type Text } from './blocks.ts';
 import { line, paragraph, type Screen } from './screen.ts';
@@ -44,7 +44,7 @@ function headLines(report: InspectReport, screen: Screen): readonly string[] {
     [
       clusterInWords(report),
       leader === null ? 'no known leader' : `leader ${leader}`,
-      `quorum ${quorumInWords(report)}`,
+      `quorum ${describeQuorum(report)}`,
     ],
     [etcdFacts.join(', '), `e2d ${node.version}, pid ${node.pid}`],
   ];

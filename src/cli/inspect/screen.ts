@@ -24,7 +24,7 @@ const codes: Readonly<Record<Style, string>> = {
 };
 
 /** The minimum width for rendering. */
-const leastColumns = 20;
+const minScreenColumns = 20;
 const columnsWithoutTerminal = 100;
 
 export interface ScreenInputs {
@@ -38,7 +38,7 @@ export function screenOf({ stream, env }: ScreenInputs): Screen {
   const told = /^\d+$/.test(env['COLUMNS'] ?? '') ? Number(env['COLUMNS']) : 0;
   const columns = (isTerminal ? stream.columns : told) || columnsWithoutTerminal;
   const colour = isTerminal && !env['NO_COLOR'] && env['TERM'] !== 'dumb';
-  return { columns: Math.max(leastColumns, columns), colour };
+  return { columns: Math.max(minScreenColumns, columns), colour };
 }
 
 /** Renders one line, truncated at the edge of the screen. */

@@ -37,13 +37,15 @@ export function actorTreeLines(report: InspectReport, screen: Screen): readonly 
       [name, 'bold'],
     ];
     const gap = nameColumns - branch.length - name.length;
-    const isBeside = screen.columns >= columnsForNames && gap > 0;
-    const indent: Span = [lead.padEnd(isBeside ? nameColumns : lead.length + 2), 'dim'];
+    const isNodeOfMember = screen.columns >= columnsForNames && gap > 0;
+    const indent: Span = [lead.padEnd(isNodeOfMember ? nameColumns : lead.length + 2), 'dim'];
     const states = stateSpans(report, name, screen.columns - indent[0].length).map((spans, row) =>
-      isBeside && row === 0 ? [...title, [' '.repeat(gap)] as const, ...spans] : [indent, ...spans],
+      isNodeOfMember && row === 0
+        ? [...title, [' '.repeat(gap)] as const, ...spans]
+        : [indent, ...spans],
     );
     return [
-      ...(isBeside ? states : [title, ...states]).map((spans) => line(screen, spans)),
+      ...(isNodeOfMember ? states : [title, ...states]).map((spans) => line(screen, spans)),
       ...detailLines(report, name, `${lead}  `, screen),
     ];
   });

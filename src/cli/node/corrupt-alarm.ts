@@ -1,5 +1,5 @@
 import type { Member } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import {
   type HashedMember,
   isSuspect,
@@ -8,7 +8,7 @@ import {
 import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import type { ClusterSight } from '../../etcd/membership/hand-over.ts';
+import type { ClusterObservation } from '../../etcd/membership/hand-over.ts';
 import { compareMembers } from '../../member/compare-members.ts';
 import type { Bounds, Reached } from '../cluster/through-quorum.ts';
 
@@ -19,9 +19,9 @@ import type { Bounds, Reached } from '../cluster/through-quorum.ts';
  * could spread. Throws `E2D_REPLACEMENT_REFUSED` if it cannot, and `E2D_DATA_AGREES` if the
  * member's data does not differ from the majority's, unless `isDespiteMajority` is set.
  */
-export async function alarmAtReplacing(
+export async function checkCorruptAlarmForReplace(
   member: Member,
-  { seen, reached }: { readonly seen: ClusterSight; readonly reached: Reached },
+  { seen, reached }: { readonly seen: ClusterObservation; readonly reached: Reached },
   isDespiteMajority: boolean,
 ): Promise<string | null> {
   const { etcd, bounds, known } = reached;
@@ -29,13 +29,13 @@ export async function alarmAtReplacing(
   const name = memberName(member);
   const { members } = await compareMembers(known.endpoints, [etcd.url]);
   if (!isDespiteMajority && !isSuspect(name, members)) throw agrees(name, members);
-  refuseLasting(member, { ...seen, isPaused: (known.report?.pause ?? null) !== null });
+  refuseDelayedRemoval(member, { ...seen, isPaused: (known.report?.pause ?? null) !== null });
   refuseWrongLeader(member, seen, members);
   return `etcd's alarm corrupt is taken back for it: the cluster takes writes again, and until ${name} has left, whoever reads from it may read wrong data.`;
 }
 
 /** Disarms the alarm. etcd may raise it again at each check until the member has left. */
-export async function endCorruptAlarm(etcd: EtcdEndpoint, bounds: Bounds): Promise<void> {
+export async function disarmCorruptAlarm(etcd: EtcdEndpoint, bounds: Bounds): Promise<void> {
   for (const alarm of await corruptAlarms(etcd, bounds)) await etcd.disarm(alarm, bounds);
 }
 
@@ -44,16 +44,16 @@ async function corruptAlarms(etcd: EtcdEndpoint, bounds: Bounds) {
 }
 
 /** S25: a healthy member can leave only if all others are healthy and the cluster is not paused. */
-function refuseLasting(
+function refuseDelayedRemoval(
   member: Member,
-  { members, statuses, isPaused }: ClusterSight & { readonly isPaused: boolean },
+  { members, statuses, isPaused }: ClusterObservation & { readonly isPaused: boolean },
 ): void {
   const healthy = healthyVoters(members, statuses);
   const away = members.filter((one) => one !== member && !healthy.includes(one));
   if (away.length === 0 && !isPaused) return;
   const why = isPaused
     ? 'the cluster is paused'
-    : `${inSeries(away.map(memberName))} must be healthy first`;
+    : `${joinWithAnd(away.map(memberName))} must be healthy first`;
   throw refused(
     `${memberName(member)} cannot leave now: ${why}. Until it has, its data could spread.`,
     'The alarm stands, and nothing was ordered. Mend that first, and call the command again.',
@@ -63,7 +63,7 @@ function refuseLasting(
 /** Refuses if the leader's data is corrupt too, because a new member copies it. */
 function refuseWrongLeader(
   member: Member,
-  { members, statuses }: ClusterSight,
+  { members, statuses }: ClusterObservation,
   hashed: readonly HashedMember[],
 ): void {
   const leaderId = leaderStatus(statuses)?.memberId;
@@ -92,7 +92,7 @@ function agrees(name: string, members: readonly HashedMember[]): E2dError {
   }
   return verdict.kind === 'differing'
     ? new E2dError(
-        `${name} has the same data as most members: that of ${inSeries(verdict.names)} differs.`,
+        `${name} has the same data as most members: that of ${joinWithAnd(verdict.names)} differs.`,
         {
           code: 'E2D_DATA_AGREES',
           remedy: `Replace that one: "e2d node replace ${verdict.names[0]}"; or add --despite-majority if you know better.`,

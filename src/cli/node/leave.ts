@@ -7,28 +7,28 @@ import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
-import { type ClusterSight, lookAtCluster } from '../../etcd/membership/hand-over.ts';
+import { type ClusterObservation, probeCluster } from '../../etcd/membership/hand-over.ts';
 import { orderDeparture, readOrders } from '../../etcd/membership/member-orders.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { LockWatch } from '../cluster/lock-watch.ts';
-import { memberMeant } from '../cluster/member-meant.ts';
+import { selectMember } from '../cluster/member-meant.ts';
 import { OperatorWatch, unmanagedMember } from '../cluster/operator-watch.ts';
 import { standingBy } from '../cluster/standing-by.ts';
 import { type Bounds, type KnownHere, throughQuorum } from '../cluster/through-quorum.ts';
 import type { Invocation } from '../command.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';
-import { alarmAtReplacing, endCorruptAlarm } from './corrupt-alarm.ts';
+import { checkCorruptAlarmForReplace, disarmCorruptAlarm } from './corrupt-alarm.ts';
 
 export function run(invocation: Invocation): Promise<number> {
-  return sendAway(invocation);
+  return requestDeparture(invocation);
 }
 
 /** Asks a member to leave. With `mayReturn`, its node may rejoin as a new member. */
-export async function sendAway(
+export async function requestDeparture(
   invocation: Invocation,
   after: Pick<LeavingMember, 'mayReturn'> = {},
 ): Promise<number> {
@@ -37,8 +37,8 @@ export async function sendAway(
   return inSession(invocation, (session) =>
     throughQuorum(invocation, session, async (etcd, bounds, known) => {
       const { endpoints } = known;
-      const seen = await lookAtCluster({ own: etcd, endpoints }, bounds.signal);
-      const member = memberMeant(invocation.args[0], seen.members, known);
+      const seen = await probeCluster({ own: etcd, endpoints }, bounds.signal);
+      const member = selectMember(invocation.args[0], seen.members, known);
       const name = memberName(member);
       if (seen.members.length === 1) throw onlyMember(name);
       const { record, orders } = await readOrders(etcd, bounds);
@@ -48,7 +48,7 @@ export async function sendAway(
       terminal.out(`${harmless(outlook(member, { ...seen, members: staying }, spares))}\n`);
       const isDespiteMajority = isOn('despite-majority', invocation);
       const alarm = after.mayReturn
-        ? await alarmAtReplacing(
+        ? await checkCorruptAlarmForReplace(
             member,
             { seen, reached: { etcd, bounds, known } },
             isDespiteMajority,
@@ -63,10 +63,10 @@ export async function sendAway(
       if (before === undefined || !isTold || alarm !== null) {
         if (!isOn('yes', invocation)) {
           const sentence = `${name} will ${after.mayReturn ? 'be replaced' : 'leave permanently'}.`;
-          const command = callWith('--yes', invocation);
+          const command = commandLineWith('--yes', invocation);
           await confirm({ sentence, word: name, command, terminal, signal: session.signal });
         }
-        if (alarm !== null) await endCorruptAlarm(other, bounds);
+        if (alarm !== null) await disarmCorruptAlarm(other, bounds);
         const by = callerOf(session.environment);
         const asked = { by, at: systemClock.wallTime(), seen: { record, orders } };
         const order = { ...asked, member: { id: member.id, name, ...after } };
@@ -79,7 +79,7 @@ export async function sendAway(
       // Always wait during an alarm: it may return before the member leaves, and block the removal.
       const isAwaited = isOn('wait', invocation) || alarm !== null;
       if (isAwaited) {
-        const keepGoing = alarm === null ? async () => {} : () => endCorruptAlarm(other, bounds);
+        const keepGoing = alarm === null ? async () => {} : () => disarmCorruptAlarm(other, bounds);
         const needsMe = alarm !== null;
         const lock = new LockWatch(invocation.terminal.err);
         await untilGone(member, { known, keepGoing, needsMe, lock }, bounds);
@@ -106,7 +106,7 @@ function onlyMember(name: string): E2dError {
 
 function outlook(
   member: Member,
-  { members, statuses }: ClusterSight,
+  { members, statuses }: ClusterObservation,
   spares: readonly string[],
 ): string {
   const left = members.filter((one) => one !== member);

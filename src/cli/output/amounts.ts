@@ -1,5 +1,5 @@
 /** Formats an approximate size, such as `4.2 MiB`. */
-export function sizeInWords(bytes: number): string {
+export function formatSize(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   const power = bytes < 1 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(bytes) / 10));
   const amount = bytes / 1024 ** power;
@@ -15,7 +15,7 @@ const units = [
 ] as const;
 
 /** Formats an age with its two largest units: `3h12m`, `12d4h`. A negative age gives `0s`. */
-export function ageInWords(durationMs: number): string {
+export function formatAge(durationMs: number): string {
   let seconds = Math.max(0, Math.floor(durationMs / 1000));
   const parts: string[] = [];
   for (const [unit, length] of units) {

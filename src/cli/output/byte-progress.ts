@@ -1,4 +1,4 @@
-import { sizeInWords } from './amounts.ts';
+import { formatSize } from './amounts.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The progress of a task. `totalBytes` is null while it is unknown. */
@@ -58,6 +58,6 @@ function bar(percent: number | null): string {
 }
 
 function amount(percent: number | null, doneBytes: number, totalBytes: number | null): string {
-  if (percent !== null) return `${percent} % of ${sizeInWords(totalBytes ?? 0)}`;
-  return doneBytes === 0 ? 'begun' : sizeInWords(doneBytes);
+  if (percent !== null) return `${percent} % of ${formatSize(totalBytes ?? 0)}`;
+  return doneBytes === 0 ? 'begun' : formatSize(doneBytes);
 }

@@ -5,7 +5,7 @@ import type { Invocation } from '../command.ts';
  * Returns the current command line with extra flags, for the operator to copy. Secrets are replaced
  * with `...`.
  */
-export function callWith(
+export function commandLineWith(
   further: string,
   { command, flags, args }: Pick<Invocation, 'command' | 'flags' | 'args'>,
 ): string {

@@ -1,4 +1,4 @@
-import { harmlessOutput } from '../../errors/shown.ts';
+import { sanitizeOutput } from '../../errors/shown.ts';
 
 /** A command's output streams: results go to `out`, everything else to `err`. */
 export interface Terminal {
@@ -37,7 +37,7 @@ interface Streams {
 }
 
 function writerTo(stream: Stream): (text: string) => void {
-  return (text) => void stream.write(stream.isTTY === true ? harmlessOutput(text) : text);
+  return (text) => void stream.write(stream.isTTY === true ? sanitizeOutput(text) : text);
 }
 
 /** A closed pipe reports EPIPE, and a closed terminal reports EIO. */

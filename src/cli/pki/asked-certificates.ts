@@ -13,7 +13,7 @@ export interface NodeCertificate extends PairFiles {
   readonly caCertFile: string;
 }
 
-export interface AskedCertificates extends AuthorityFiles {
+export interface SelectedCertificates extends AuthorityFiles {
   /** The node's certificates. Empty if the command names files or a directory. */
   readonly ofNode: readonly NodeCertificate[];
   /** The directory to search for other certificates. */
@@ -27,7 +27,7 @@ export interface AskedCertificates extends AuthorityFiles {
  * local node's configuration, or else those in the current directory. Throws the errors of
  * `loadValues`.
  */
-export async function askedCertificates(invocation: Invocation): Promise<AskedCertificates> {
+export async function selectCertificates(invocation: Invocation): Promise<SelectedCertificates> {
   const { command, flags, args } = invocation;
   const environment = thisMachine();
   const at = (written: string) => resolve(environment.cwd, written);

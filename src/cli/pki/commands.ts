@@ -4,7 +4,7 @@ import { option } from '../../config/option.ts';
 import { keyAlgorithms } from '../../pki/keys.ts';
 import { profiles } from '../../pki/profiles.ts';
 import type { Command } from '../command.ts';
-import { etcdAsE2d, json, whichNode } from '../common-flags.ts';
+import { etcdAsE2d, json, nodeSelectionFlags } from '../common-flags.ts';
 
 const shortestLifeMs = 10_000;
 const longestLifeMs = parseDurationMs('100y') ?? 0;
@@ -76,7 +76,7 @@ const dir = option(directory, {
  * CA flags for commands that work on existing certificates. The default is the node's CA, or the
  * one in the certificates' directory.
  */
-const authorityBeside = {
+const existingCaFlags = {
   'ca-cert': option(file, {
     group: 'TLS',
     help: 'certificate (PEM) of the authority',
@@ -183,13 +183,13 @@ export const pkiCommands: readonly Command[] = [
     summary: 'replace certificates and keys by new ones with the same names and usages',
     flags: {
       dir,
-      ...authorityBeside,
+      ...existingCaFlags,
       lifetime: option(lifetimeKind, {
         group: 'TLS',
         help: 'how long they are valid; never longer than the authority',
         defaultNote: 'as long as each was valid before',
       }),
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     argument: certificateFiles,
@@ -203,7 +203,7 @@ export const pkiCommands: readonly Command[] = [
   {
     words: ['pki', 'status'],
     summary: 'list certificates: names, usages, expiry, and what is wrong with them',
-    flags: { dir, 'ca-cert': authorityBeside['ca-cert'], ...whichNode, json },
+    flags: { dir, 'ca-cert': existingCaFlags['ca-cert'], ...nodeSelectionFlags, json },
     argument: certificateFiles,
     examples: [
       { does: 'Those of the node on this machine', line: 'e2d pki status' },

@@ -1,17 +1,17 @@
 import { createAuthority, openAuthority } from '../../pki/authority.ts';
-import { filesOf, makeWay, writeFiles } from '../../pki/certificate-files.ts';
+import { checkOutputPaths, filesOf, writeFiles } from '../../pki/certificate-files.ts';
 import type { KeyAlgorithm } from '../../pki/keys.ts';
 import type { Invocation } from '../command.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { isOn, ownFlag, refuseBadFlags } from '../own-flags.ts';
-import { authorityFiles, tellWritten, textFlag } from './session.ts';
+import { authorityFiles, reportWrittenCertificates, textFlag } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   const { caCertFile: certFile, caKeyFile: keyFile } = authorityFiles(invocation);
-  await makeWay([certFile, keyFile], {
+  await checkOutputPaths([certFile, keyFile], {
     force: isOn('force', invocation),
-    forced: callWith('--force', invocation),
+    forced: commandLineWith('--force', invocation),
   });
   const pair = await createAuthority({
     algorithm: ownFlag('algorithm', invocation) as KeyAlgorithm,
@@ -21,7 +21,7 @@ export async function run(invocation: Invocation): Promise<number> {
   });
   await writeFiles(filesOf(pair, { certFile, keyFile }));
   const { notAfter } = openAuthority(pair);
-  tellWritten([{ certFile, keyFile, notAfter, isCutShort: false }], invocation);
+  reportWrittenCertificates([{ certFile, keyFile, notAfter, isCutShort: false }], invocation);
   if (isOn('json', invocation)) return 0;
   invocation.terminal.out(
     'Who has the key can make any certificate of the cluster: keep it off machines that need not ' +

@@ -1,8 +1,8 @@
 import { dirname, relative, sep } from 'node:path';
 import type { Certificate } from '../../pki/read-certificates.ts';
-import { ageInWords } from '../output/amounts.ts';
+import { formatAge } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
-import type { Surveyed } from './survey.ts';
+import type { CheckedCertificateFile } from './survey.ts';
 
 const header = ['FILE', 'NAME', 'USAGE', 'HOSTS', 'EXPIRES', 'LEFT', 'KEY', 'SIGNED BY'];
 /** Columns to drop on a narrow terminal, least important first. */
@@ -11,8 +11,8 @@ const spare = ['KEY', 'SIGNED BY', 'HOSTS', 'USAGE', 'EXPIRES', 'NAME'];
 const soonMs = 30 * 86_400_000;
 
 /** Renders certificates as a table, followed by their problems. */
-export function renderCertificates(all: readonly Surveyed[], now: Date): string {
-  const folder = commonFolder(all.map(({ file }) => file));
+export function renderCertificates(all: readonly CheckedCertificateFile[], now: Date): string {
+  const folder = commonDirectory(all.map(({ file }) => file));
   const rows = all.flatMap(({ file, certificates }) =>
     certificates.map((one) => row(relative(folder, file), one, now)),
   );
@@ -21,7 +21,7 @@ export function renderCertificates(all: readonly Surveyed[], now: Date): string 
     certificates
       .map(({ notAfter }) => notAfter.getTime() - now.getTime())
       .filter((leftMs) => leftMs > 0 && leftMs < soonMs)
-      .map((leftMs) => `${file} expires in ${ageInWords(leftMs)}.`),
+      .map((leftMs) => `${file} expires in ${formatAge(leftMs)}.`),
   );
   return [
     ...(rows.length > 0 ? table(header, rows, spare) : []),
@@ -32,7 +32,7 @@ export function renderCertificates(all: readonly Surveyed[], now: Date): string 
 }
 
 /** Returns the deepest directory that contains all of the files. */
-function commonFolder([first = '', ...others]: readonly string[]): string {
+function commonDirectory([first = '', ...others]: readonly string[]): string {
   let folder = dirname(first);
   const isIn = (file: string) => file.startsWith(folder === sep ? sep : `${folder}${sep}`);
   while (!others.every(isIn)) folder = dirname(folder);
@@ -47,14 +47,14 @@ function row(file: string, one: Certificate, now: Date): readonly string[] {
     usagesIn(one).join('+'),
     [...one.names.dns, ...one.names.ips].join(',') || '-',
     one.notAfter.toISOString().slice(0, 16),
-    leftMs > 0 ? ageInWords(leftMs) : 'EXPIRED',
-    keyInWords(one),
+    leftMs > 0 ? formatAge(leftMs) : 'EXPIRED',
+    describeKeyType(one),
     one.issuer,
   ];
 }
 
 /** The JSON form of `renderCertificates`. */
-export function certificatesAsJson(all: readonly Surveyed[]): unknown {
+export function certificatesAsJson(all: readonly CheckedCertificateFile[]): unknown {
   return {
     files: all.map(({ file, certificates, problems }) => ({
       file,
@@ -68,7 +68,7 @@ export function certificatesAsJson(all: readonly Surveyed[]): unknown {
         usages: usagesIn(one),
         notBefore: one.notBefore,
         notAfter: one.notAfter,
-        key: keyInWords(one),
+        key: describeKeyType(one),
         fingerprint: one.fingerprint,
       })),
       problems,
@@ -81,7 +81,7 @@ function usagesIn({ usages: { ca, server, client } }: Certificate): readonly str
   return [...(server ? ['server'] : []), ...(client ? ['client'] : [])];
 }
 
-function keyInWords({ key: { algorithm, bits, curve } }: Certificate): string {
+function describeKeyType({ key: { algorithm, bits, curve } }: Certificate): string {
   if (algorithm === 'rsa') return `rsa-${bits}`;
   return curve === 'prime256v1' ? 'ecdsa-p256' : (curve ?? algorithm);
 }

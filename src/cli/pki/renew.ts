@@ -7,10 +7,16 @@ import { filesOf, type PairFiles, writeFiles } from '../../pki/certificate-files
 import { pkiFailure } from '../../pki/failure.ts';
 import { profiles } from '../../pki/profiles.ts';
 import type { Invocation } from '../command.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { ownFlag } from '../own-flags.ts';
-import { type AskedCertificates, askedCertificates } from './asked-certificates.ts';
-import { authorityOf, keyFileBeside, pairIn, readText, tellWritten } from './session.ts';
+import { type SelectedCertificates, selectCertificates } from './asked-certificates.ts';
+import {
+  authorityOf,
+  findKeyFileFor,
+  pairIn,
+  readText,
+  reportWrittenCertificates,
+} from './session.ts';
 
 /** A certificate and key to renew, and the certificate of the CA that signs it. */
 interface SignedFiles extends PairFiles {
@@ -23,7 +29,7 @@ interface Signable extends SignedFiles {
 
 /** Issues all certificates before writing any, so that nothing changes if one of them fails. */
 export async function run(invocation: Invocation): Promise<number> {
-  const asked = await askedCertificates(invocation);
+  const asked = await selectCertificates(invocation);
   const files = await filesToRenew(invocation, asked);
   const signable = await withAuthorities(files, asked.caKeyFile, invocation);
   const lifetime = ownFlag('lifetime', invocation);
@@ -40,7 +46,7 @@ export async function run(invocation: Invocation): Promise<number> {
     renewed.push({ ...pair, ...(await renew(authority, old, { ...options, path, key })) });
   }
   await writeFiles(renewed.flatMap((one) => filesOf(one, one)));
-  tellWritten(renewed, invocation);
+  reportWrittenCertificates(renewed, invocation);
   return 0;
 }
 
@@ -69,7 +75,7 @@ async function withAuthorities(
   for (const { certFile, caCertFile, problem } of leftOut) {
     invocation.terminal.err(
       `Warning: ${certFile} is not renewed. ${problem.message} With KEY, the private key of ` +
-        `${caCertFile}, do: ${callWith('--ca-key KEY', invocation)}\n`,
+        `${caCertFile}, do: ${commandLineWith('--ca-key KEY', invocation)}\n`,
     );
   }
   return signable;
@@ -104,7 +110,7 @@ async function sharedKeyFiles(pairs: readonly PairFiles[]): Promise<ReadonlySet<
  */
 async function filesToRenew(
   { args }: Invocation,
-  { ofNode, dir, caCertFile }: AskedCertificates,
+  { ofNode, dir, caCertFile }: SelectedCertificates,
 ): Promise<readonly SignedFiles[]> {
   const signed = (pair: PairFiles) => ({ ...pair, caCertFile });
   if (args.length > 0) return (await Promise.all(args.map(withKey))).map(signed);
@@ -121,7 +127,7 @@ async function filesToRenew(
 
 async function withKey(given: string): Promise<PairFiles> {
   const certFile = resolve(given);
-  const keyFile = await keyFileBeside(certFile);
+  const keyFile = await findKeyFileFor(certFile);
   if (keyFile !== undefined) return { certFile, keyFile };
   throw pkiFailure('E2D_PKI_FILE', `The key of ${certFile} is not beside it.`);
 }

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { oldMayGo } from '../../../machines/certificates/next-move.ts';
+import { mayDropOldCa } from '../../../machines/certificates/next-move.ts';
 import { isUnderWay } from '../../../machines/certificates/progress.ts';
 import {
   abortRotation,
@@ -97,7 +97,7 @@ function refuseEarlyDrop(state: RotationState, authority: Authority | null): voi
   const { rotation } = state;
   const hasBegun = rotation !== null && !isEnded(rotation, isAnother(authority, rotation));
   const now = systemClock.wallTime();
-  if (hasBegun && oldMayGo(rotation, reportedParts({ ...state, rotation }, now))) return;
+  if (hasBegun && mayDropOldCa(rotation, reportedParts({ ...state, rotation }, now))) return;
   throw new E2dError(
     'The old authority cannot go yet: no client has a certificate of the new one.',
     {

@@ -3,11 +3,16 @@ import { join, resolve } from 'node:path';
 import { textOf } from '../../errors/e2d-error.ts';
 import { isFile } from '../../files/is-file.ts';
 import { type Authority, type IssueOptions, openAuthority } from '../../pki/authority.ts';
-import { filesOf, makeWay, type PairFiles, writeFiles } from '../../pki/certificate-files.ts';
+import {
+  checkOutputPaths,
+  filesOf,
+  type PairFiles,
+  writeFiles,
+} from '../../pki/certificate-files.ts';
 import { pkiFailure } from '../../pki/failure.ts';
 import { keyAlgorithms } from '../../pki/keys.ts';
 import type { Invocation } from '../command.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 
 /** The file size limit in bytes, far above that of any certificate chain. */
@@ -68,9 +73,9 @@ export async function issueAndWrite(
   invocation: Invocation,
 ): Promise<void> {
   const paths = orders.flatMap(({ files }) => [files.certFile, files.keyFile]);
-  await makeWay(paths, {
+  await checkOutputPaths(paths, {
     force: isOn('force', invocation),
-    forced: callWith('--force', invocation),
+    forced: commandLineWith('--force', invocation),
   });
   const authority = await authorityOf(authorityFiles(invocation));
   const algorithm = keyAlgorithms.find((one) => one === textFlag('algorithm', invocation));
@@ -86,7 +91,7 @@ export async function issueAndWrite(
     })),
   );
   await writeFiles(issued.flatMap((one) => filesOf(one, one)));
-  tellWritten(issued, invocation);
+  reportWrittenCertificates(issued, invocation);
 }
 
 export function hostsFlag(invocation: Invocation): readonly string[] {
@@ -104,7 +109,7 @@ export interface Written extends PairFiles {
  * default lifetime, it warns only if the CA expires within a year, because by default a new CA and
  * its certificates expire together.
  */
-export function tellWritten(all: readonly Written[], told: Invocation) {
+export function reportWrittenCertificates(all: readonly Written[], told: Invocation) {
   const { terminal, flags } = told;
   const isAskedFor = flags.given.some(({ option }) => option === 'lifetime');
   const end = all.find(({ isCutShort }) => isCutShort)?.notAfter;
@@ -139,7 +144,7 @@ export function pairIn(dir: string, name: string): PairFiles {
 /**
  * Finds a certificate's key in the same directory: `a.key` for `a.crt`, `a-key.pem` for `a.pem`.
  */
-export async function keyFileBeside(certFile: string): Promise<string | undefined> {
+export async function findKeyFileFor(certFile: string): Promise<string | undefined> {
   const stem = certFile.replace(/\.[^./]*$/, '');
   for (const path of [`${stem}.key`, `${stem}-key.pem`]) {
     if (path !== certFile && (await isFile(path))) return path;

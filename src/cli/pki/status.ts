@@ -5,14 +5,14 @@ import type { PemFile } from '../../pki/examine.ts';
 import { pkiFailure } from '../../pki/failure.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
-import { type AskedCertificates, askedCertificates } from './asked-certificates.ts';
+import { type SelectedCertificates, selectCertificates } from './asked-certificates.ts';
 import { certificatesAsJson, renderCertificates } from './render-status.ts';
 import { readText } from './session.ts';
-import { certificateFilesIn, type Surveyed, survey } from './survey.ts';
+import { type CheckedCertificateFile, certificateFilesIn, survey } from './survey.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal, args } = invocation;
-  const asked = await askedCertificates(invocation);
+  const asked = await selectCertificates(invocation);
   const now = new Date();
   const all =
     asked.ofNode.length > 0
@@ -28,9 +28,9 @@ export async function run(invocation: Invocation): Promise<number> {
 
 /** Checks a node's certificates and CAs, each against the CA that its configuration names. */
 async function ofNode(
-  { ofNode: pairs }: AskedCertificates,
+  { ofNode: pairs }: SelectedCertificates,
   now: Date,
-): Promise<readonly Surveyed[]> {
+): Promise<readonly CheckedCertificateFile[]> {
   const signers = [...new Set(pairs.map(({ caCertFile }) => caCertFile))];
   const known = await Promise.all(signers.map(authoritiesAt));
   const leaves = pairs.map(({ certFile, caCertFile, ...more }) => {
@@ -42,14 +42,14 @@ async function ofNode(
 }
 
 interface Looking extends Pick<Invocation, 'terminal'> {
-  readonly asked: AskedCertificates;
+  readonly asked: SelectedCertificates;
   readonly now: Date;
 }
 
 async function ofFiles(
   named: readonly string[],
   { asked: { caCertFile, dir, isAuthorityNamed }, now, terminal }: Looking,
-): Promise<readonly Surveyed[]> {
+): Promise<readonly CheckedCertificateFile[]> {
   const isTrusted = isAuthorityNamed || (await isFile(caCertFile));
   const authorities = isTrusted ? await authoritiesAt(caCertFile) : undefined;
   if (authorities === undefined) {

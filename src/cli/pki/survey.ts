@@ -6,10 +6,10 @@ import { examine, examineAuthorities, type PemFile, type Purpose } from '../../p
 import { toPem } from '../../pki/pem.ts';
 import { type Profile, profiles } from '../../pki/profiles.ts';
 import { type Certificate, readCertificates } from '../../pki/read-certificates.ts';
-import { keyFileBeside, readText } from './session.ts';
+import { findKeyFileFor, readText } from './session.ts';
 
 /** A file, its certificates, and its problems as full sentences. */
-export interface Surveyed {
+export interface CheckedCertificateFile {
   readonly file: string;
   readonly certificates: readonly Certificate[];
   readonly problems: readonly string[];
@@ -40,12 +40,15 @@ export async function certificateFilesIn(dir: string): Promise<readonly string[]
 }
 
 /** Reads and checks one certificate file, together with its key if that is next to it. */
-export async function survey(given: string, options: SurveyOptions): Promise<Surveyed> {
+export async function survey(
+  given: string,
+  options: SurveyOptions,
+): Promise<CheckedCertificateFile> {
   const file = resolve(given);
   try {
     const pem = await readText(file);
     const certificates = readCertificates(pem);
-    const keyFile = options.keyFile ?? (await keyFileBeside(file));
+    const keyFile = options.keyFile ?? (await findKeyFileFor(file));
     const key = keyFile === undefined ? undefined : { path: keyFile, pem: await readText(keyFile) };
     const isAuthority = certificates.length > 0 && certificates.every(({ usages }) => usages.ca);
     const judge = isAuthority ? authorityProblems : leafProblems;

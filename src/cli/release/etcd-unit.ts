@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { withoutValuesOf } from '../../config/redact.ts';
 import { shellWord } from '../../errors/shown.ts';
 
@@ -66,7 +66,7 @@ export function commandOf(
   const hidden = args.map(withoutValuesOf(extraArgs));
   const names = variables.map((one) => one.replace(/=.*$/s, ''));
   const also = [
-    ...(names.length === 0 ? [] : [`, with ${inSeries(names)} as in its environment now`]),
+    ...(names.length === 0 ? [] : [`, with ${joinWithAnd(names)} as in its environment now`]),
     ...(hidden.join() === args.join() ? [] : [', with the values of etcd-extra-args for ***']),
   ];
   const line = [program, ...hidden].map(shellWord).join(' ');

@@ -1,24 +1,24 @@
 import { resolve } from 'node:path';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
-import { harmlessLines } from '../../errors/shown.ts';
+import { sanitizeLines } from '../../errors/shown.ts';
 import { volatilePrefix } from '../../etcd/membership/keys.ts';
 import { readPidFile } from '../../etcd/process/pid-file.ts';
 import { configFileOf, serviceOf } from '../adopt/own-service.ts';
-import { keptManifest } from '../adopt/take-over.ts';
-import { askHere } from '../client/ask-reports.ts';
+import { disabledManifestPath } from '../adopt/take-over.ts';
+import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { nodeConfigOf, withOwnCluster, withOwnEtcd } from '../etcd/own-cluster.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { hasSystemd } from '../systemd/systemctl.ts';
 import { commandOf, etcdUnit, type RunningAs } from './etcd-unit.ts';
-import { endE2d, runningAs, startUnit, unitPath } from './steps.ts';
+import { killAndDisableE2d, runningAs, startUnit, unitPath } from './steps.ts';
 import { refused, refuseReturn, returnToKubelet } from './to-kubelet.ts';
 
 /** How this node's etcd will run after e2d releases it. */
@@ -47,16 +47,16 @@ export async function run(invocation: Invocation): Promise<number> {
       );
     }
     const removesKeys = isOn('remove-keys', invocation);
-    if (removesKeys) await refuseBesideOthers(release, invocation, session.signal);
+    if (removesKeys) await refuseWhileOtherNodesRun(release, invocation, session.signal);
     const steps = [...stepsOf(release), ...(removesKeys ? [`${removal} are removed`] : [])];
     const told = steps.map((step, at) => `  ${at + 1}. ${step}\n`).join('');
-    terminal.out(harmlessLines(`To leave etcd ${release.etcd.name} without e2d:\n${told}`));
+    terminal.out(sanitizeLines(`To leave etcd ${release.etcd.name} without e2d:\n${told}`));
     if (isOn('dry-run', invocation)) return 0;
     if (!isOn('yes', invocation)) {
       await confirm({
         sentence: 'Nobody heals this member from then on.',
         word: release.etcd.name,
-        command: callWith('--yes', invocation),
+        command: commandLineWith('--yes', invocation),
         terminal,
         signal: session.signal,
       });
@@ -74,7 +74,7 @@ export async function run(invocation: Invocation): Promise<number> {
         await etcd.transact({ conditions: [], success }, { timeoutMs: 10_000 });
       });
     }
-    terminal.out(harmlessLines(`e2d has left ${release.etcd.name}. ${wayBack}\n`));
+    terminal.out(sanitizeLines(`e2d has left ${release.etcd.name}. ${wayBack}\n`));
     return 0;
   });
 }
@@ -98,7 +98,7 @@ async function planRelease(invocation: Invocation, session: Session): Promise<Re
   return {
     etcd,
     config,
-    report: await askHere(config.stateDir),
+    report: await askLocalStatus(config.stateDir),
     service: await serviceOf(file, signal),
     unit: hasSystemd() ? String(ownFlag('unit', invocation)) : null,
     manifest: typeof manifest === 'string' ? resolve(environment.cwd, manifest) : null,
@@ -109,20 +109,20 @@ async function planRelease(invocation: Invocation, session: Session): Promise<Re
 const missedWithinMs = 20_000;
 
 /** Throws `E2D_ADOPT_REFUSED` while e2d runs on other nodes, because they need its keys in etcd. */
-async function refuseBesideOthers(
+async function refuseWhileOtherNodesRun(
   { config, report }: Release,
   invocation: Invocation,
   signal: AbortSignal,
 ): Promise<void> {
   const isPatient = !isOn('dry-run', invocation);
   const untilMs = systemClock.nowMs() + (isPatient ? missedWithinMs : 0);
-  for (let now = report; ; now = await askHere(config.stateDir)) {
+  for (let now = report; ; now = await askLocalStatus(config.stateDir)) {
     const others = (now?.peers ?? []).filter(({ liveness }) => liveness === 'alive');
     if (others.length === 0) return;
     if (systemClock.nowMs() >= untilMs) {
       const names = others.map(({ name }) => name).sort();
       throw refused(
-        `The keys of e2d stay while ${inSeries(names)} ${names.length === 1 ? 'has' : 'have'} an e2d.`,
+        `The keys of e2d stay while ${joinWithAnd(names)} ${names.length === 1 ? 'has' : 'have'} an e2d.`,
         'Release the other nodes first, and give --remove-keys with the last one.',
       );
     }
@@ -136,7 +136,7 @@ function stepsOf({ etcd, config, service, unit, manifest, report }: Release): re
   if (manifest !== null) {
     return [
       `${service ?? 'e2d'} is stopped and disabled: etcd ends with it`,
-      `${keptManifest(manifest)} becomes ${manifest}: the kubelet starts etcd again`,
+      `${disabledManifestPath(manifest)} becomes ${manifest}: the kubelet starts etcd again`,
     ];
   }
   const ended = service === null ? running : `${running}, and ${service} is disabled`;
@@ -150,6 +150,6 @@ function stepsOf({ etcd, config, service, unit, manifest, report }: Release): re
 
 async function carryOut(release: Release, signal: AbortSignal): Promise<void> {
   const { etcd, service, unit, report } = release;
-  await endE2d({ unit: service, pid: report?.node.pid ?? null }, signal);
+  await killAndDisableE2d({ unit: service, pid: report?.node.pid ?? null }, signal);
   if (unit !== null) await startUnit(unit, etcdUnit(etcd), signal);
 }

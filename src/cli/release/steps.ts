@@ -22,7 +22,7 @@ export async function runningAs(record: EtcdPidFile): Promise<RunningAs | null> 
  * Kills e2d and disables its service. As in a crash, etcd keeps running (S16), whereas a graceful
  * stop would stop it too. Resolves once the process is gone.
  */
-export async function endE2d(
+export async function killAndDisableE2d(
   { unit, pid }: { readonly unit: string | null; readonly pid: number | null },
   signal: AbortSignal,
 ): Promise<void> {

@@ -1,11 +1,11 @@
 import { readFile, rename } from 'node:fs/promises';
-import { misfitOfMember } from '../../../machines/versions/fit.ts';
+import { versionConflictOfMember } from '../../../machines/versions/fit.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { type EtcdCluster, lookAtCluster } from '../../etcd/membership/hand-over.ts';
+import { type EtcdCluster, probeCluster } from '../../etcd/membership/hand-over.ts';
 import {
-  keptManifest,
+  disabledManifestPath,
   never,
   refuseWithoutMargin,
   servesWithinMs,
@@ -33,7 +33,7 @@ export async function refuseReturn(
   cluster: EtcdCluster,
   signal: AbortSignal,
 ): Promise<void> {
-  const kept = keptManifest(manifest);
+  const kept = disabledManifestPath(manifest);
   if (service === null) {
     throw refused(
       'No service runs the e2d of this node, and it would go on beside the kubelet.',
@@ -48,11 +48,11 @@ export async function refuseReturn(
     );
   });
   const { version } = await cluster.own.status({ signal, timeoutMs: 5_000 });
-  const seen = await lookAtCluster(cluster, signal);
+  const seen = await probeCluster(cluster, signal);
   const members = Object.values(seen.statuses).flatMap((status) => status?.version ?? []);
   // etcd-manager's manifest lists several versions, and it picks the matching one.
   const named = [...text.matchAll(/\betcd:v?(\d+\.\d+\.\d+)/g)].map(([, one = '']) => one);
-  const misfits = named.map((one) => misfitOfMember(one, version, members));
+  const misfits = named.map((one) => versionConflictOfMember(one, version, members));
   const [misfit = null] = misfits;
   if (misfit !== null && !misfits.includes(null)) {
     throw refused(
@@ -70,11 +70,11 @@ export async function returnToKubelet(
   signal: AbortSignal,
 ): Promise<void> {
   const { own } = cluster;
-  const look = () => lookAtCluster(cluster, signal);
+  const look = () => probeCluster(cluster, signal);
   const turn = await takeTurn({ own, name, look }, signal);
   await uninterrupted(signal, async (waiting) => {
     if (service !== null) await systemctl(['disable', '--now', service], never);
-    await rename(keptManifest(manifest), manifest);
+    await rename(disabledManifestPath(manifest), manifest);
     const untilMs = systemClock.nowMs() + servesWithinMs;
     const serves = () => own.status({ signal: waiting, timeoutMs: 1_000 }).catch(() => null);
     while ((await serves()) === null) {

@@ -1,16 +1,16 @@
-import { wishInWords } from '../../../machines/wishes.ts';
+import { shadowChangeMessage } from '../../../machines/wishes.ts';
 import { formatDuration } from '../../config/durations.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Disagreement } from '../../journal/replay/disagreements.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
 
 /** Checks whether an entry was recorded in observe mode. */
-export function isOfShadow({ header }: Instant): boolean {
+export function isFromObserveMode({ header }: Instant): boolean {
   return header.config['observes'] === true;
 }
 
 /** Returns the error for a log that was not recorded in observe mode. */
-export function actsItself({ run }: Instant): E2dError {
+export function notObserveLogError({ run }: Instant): E2dError {
   return new E2dError(`The log of ${run.label} is of an e2d that acted itself.`, {
     code: 'E2D_LOG_FOREIGN',
     remedy:
@@ -55,7 +55,7 @@ function sentenceOf(one: Disagreement): string {
   const { words, because, end } = one;
   const isSameDay = dayOf(end.atMs) === dayOf(one.atMs);
   const until = isSameDay ? clockOf(end.atMs) : `${clockOf(end.atMs)} on ${dayOf(end.atMs)}`;
-  const would = `${at} ${wishInWords({ words }, because)}`;
+  const would = `${at} ${shadowChangeMessage({ words }, because)}`;
   switch (end.kind) {
     case 'late': {
       const later = formatDuration(Math.round((end.atMs - one.atMs) / 1_000) * 1_000);

@@ -1,6 +1,6 @@
 import { choice, integer, type Kind, text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
-import { whichNode } from '../common-flags.ts';
+import { nodeSelectionFlags } from '../common-flags.ts';
 import { moment } from './moment.ts';
 
 /** A switch with an optional file: `--svg` or `--svg=now.svg`. */
@@ -58,5 +58,5 @@ export const replayFlags = {
     help: 'port of that page, on 127.0.0.1',
     defaultNote: 'a free one',
   }),
-  ...whichNode,
+  ...nodeSelectionFlags,
 } as const;

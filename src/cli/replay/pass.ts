@@ -46,7 +46,7 @@ interface OpenRun {
  * Reads the timeline once and replays every run on it.
  * @throws E2dError `E2D_NO_SUCH_ENTRY` if `from` or `until` does not exist, and any read error.
  */
-export async function passOver(
+export async function replayTimeline(
   { instants }: Timeline,
   { from, until, visit, isOver, onProgress }: PassOptions,
 ): Promise<readonly RunVerdict[]> {

@@ -1,6 +1,6 @@
 import { largest } from '../../../machines/largest.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import { effectWords } from '../../journal/replay/divergence.ts';
+import { describeEffect } from '../../journal/replay/divergence.ts';
 import { eventName } from '../../journal/replay/event-words.ts';
 import { changeOf } from '../../journal/replay/state-paths.ts';
 import type { Instant, NamedRun } from '../../journal/replay/timeline.ts';
@@ -104,7 +104,7 @@ function cellsOf({ run, entry, wallMs }: Instant, before: string | null, layout:
     change: to === '' ? '(stays)' : `${left}→ ${to}`,
     reason: entry.effects
       .filter((effect) => reasonOf(effect) !== null)
-      .map(effectWords)
+      .map(describeEffect)
       .join('; '),
   };
 }

@@ -2,8 +2,8 @@ import { formatDuration } from '../../config/durations.ts';
 import { e2dCommit } from '../../config/e2d-version.ts';
 import {
   type Divergence,
+  describeEffect,
   type EffectDifference,
-  effectWords,
 } from '../../journal/replay/divergence.ts';
 import type { RunVerdict } from './pass.ts';
 
@@ -88,9 +88,9 @@ function divergenceLines(divergence: Divergence): readonly string[] {
 
 function effectLines({ expected, actual, field }: EffectDifference): readonly string[] {
   const describe = (effect: EffectDifference['expected']) => {
-    if (field === null) return effectWords(effect);
+    if (field === null) return describeEffect(effect);
     const value = field.split('.').reduce<unknown>((outer, key) => Object(outer)[key], effect);
-    return `${effectWords(effect)}, with ${field} = ${JSON.stringify(value) ?? 'none'}`;
+    return `${describeEffect(effect)}, with ${field} = ${JSON.stringify(value) ?? 'none'}`;
   };
   return [
     '  First decision that differs:',

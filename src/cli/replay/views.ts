@@ -7,10 +7,15 @@ import {
 import type { Folded } from '../../journal/replay/run-fold.ts';
 import type { Instant, NamedRun, Timeline } from '../../journal/replay/timeline.ts';
 import { type OutcomeDifference, WhatIf } from '../../journal/replay/what-if.ts';
-import { actsItself, disagreementLines, disagreementRecord, isOfShadow } from './disagreements.ts';
+import {
+  disagreementLines,
+  disagreementRecord,
+  isFromObserveMode,
+  notObserveLogError,
+} from './disagreements.ts';
 import { type Place, placeOf } from './moment.ts';
 import { chunked } from './output.ts';
-import { type PassOptions, passOver, type RunVerdict } from './pass.ts';
+import { type PassOptions, type RunVerdict, replayTimeline } from './pass.ts';
 import { chartThatMoved, pictureAt, refuseSeveralNodes, writePicture } from './picture.ts';
 import type { ReplayProgress } from './progress.ts';
 import type { View } from './request.ts';
@@ -56,7 +61,7 @@ function passOf(
   { timeline, from, until, progress }: Answering,
   visiting: Pick<PassOptions, 'visit' | 'isOver'> = {},
 ): Promise<readonly RunVerdict[]> {
-  return passOver(timeline, { from, until, ...visiting, onProgress: progress.count });
+  return replayTimeline(timeline, { from, until, ...visiting, onProgress: progress.count });
 }
 
 async function check(with_: Answering): Promise<readonly RunVerdict[]> {
@@ -92,7 +97,7 @@ async function disagreements(with_: Answering): Promise<readonly RunVerdict[]> {
   const found = new Disagreements();
   const span = { firstMs: 0, lastMs: 0 };
   const visit = (instant: Instant, folded: Folded | null) => {
-    if (!isOfShadow(instant)) throw actsItself(instant);
+    if (!isFromObserveMode(instant)) throw notObserveLogError(instant);
     found.take(instant, folded?.snapshot.context.decision ?? null);
     span.firstMs ||= instant.wallMs;
     span.lastMs = instant.wallMs;

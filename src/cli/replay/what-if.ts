@@ -2,8 +2,8 @@ import type { NodeSettings } from '../../../machines/node/settings.ts';
 import type { Kind } from '../../config/kinds.ts';
 import { findOption, type OptionName, options } from '../../config/options.ts';
 import { didYouMean } from '../../config/suggest.ts';
-import { effectWords } from '../../journal/replay/divergence.ts';
-import { eventSentence } from '../../journal/replay/event-words.ts';
+import { describeEffect } from '../../journal/replay/divergence.ts';
+import { describeEvent } from '../../journal/replay/event-words.ts';
 import type { Outcome } from '../../journal/replay/outcome.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
 import type { OutcomeDifference } from '../../journal/replay/what-if.ts';
@@ -97,7 +97,7 @@ export function renderDifference(
   const atMs = wallMs + difference.atMs - entry.atMs;
   return [
     `${run.label} would have done otherwise at entry ${seq}, ${new Date(atMs).toISOString()}.`,
-    because === null ? eventSentence(difference.event) : `There, ${because}.`,
+    because === null ? describeEvent(difference.event) : `There, ${because}.`,
     '',
     ...sides('State', [recorded.state], [instead.state]),
     ...sides('Decision', decisionLines(recorded), decisionLines(instead)),
@@ -128,7 +128,7 @@ function decisionLines({ decision }: Outcome): readonly string[] {
 }
 
 function effectLines({ effects }: Outcome): readonly string[] {
-  return effects.length === 0 ? ['none'] : effects.map(effectWords);
+  return effects.length === 0 ? ['none'] : effects.map(describeEffect);
 }
 
 /** The JSON form of `renderDifference`. */

@@ -2,8 +2,8 @@ import { rules } from '../../../machines/rules.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { publicNameOf, statesActiveIn, statesNamed } from '../../../machines/state-names.ts';
 import { leavesOf } from '../../../machines/state-path.ts';
-import { effectWords } from '../../journal/replay/divergence.ts';
-import { eventSentence } from '../../journal/replay/event-words.ts';
+import { describeEffect } from '../../journal/replay/divergence.ts';
+import { describeEvent } from '../../journal/replay/event-words.ts';
 import type { Explanation } from '../../journal/replay/explain-entry.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
 import { type ChartState, type ChartTransition, withDescendants } from '../../visualize/chart.ts';
@@ -26,7 +26,7 @@ export function whyLines(
   return [
     `Entry ${seq} of ${run.label}, ${new Date(wallMs).toISOString()}`,
     '',
-    ...block('Event', [eventSentence(event), `(${event.type})`]),
+    ...block('Event', [describeEvent(event), `(${event.type})`]),
     ...block('State', [
       ...(explanation.before === null || explanation.before === explanation.after
         ? []
@@ -40,7 +40,7 @@ export function whyLines(
       ...meaningLines(explanation, states),
     ]),
     ...(isReplayed ? decisionLines(explanation) : block('Decision', unknown)),
-    ...block('Effects', nonEmpty(explanation.effects.map(effectWords))),
+    ...block('Effects', nonEmpty(explanation.effects.map(describeEffect))),
     ...block('Rules', nonEmpty(ruleLines(explanation, taken))),
     ...block('Changed', isReplayed ? nonEmpty(changes) : unknown),
   ];

@@ -1,7 +1,7 @@
 import { text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
-import { json, pick, tls, whichNode } from '../common-flags.ts';
+import { json, nodeSelectionFlags, pick, tls } from '../common-flags.ts';
 
 export const resetCommand: Command = {
   words: ['reset'],
@@ -17,7 +17,7 @@ export const resetCommand: Command = {
       group: 'Cluster',
       help: 'lineage that this node discards, as --dry-run shows it',
     }),
-    ...whichNode,
+    ...nodeSelectionFlags,
     ...pick('peer-addr'),
     ...tls,
   },

@@ -1,4 +1,4 @@
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import type { Membership, ResetDecision } from '../../../machines/lifecycle/reset.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless, shellWord } from '../../errors/shown.ts';
@@ -80,7 +80,7 @@ export function refusalOf(
         `Stop that etcd first. If the cluster is to keep running, run ${leave} before that.`,
       );
     case 'still-member': {
-      const names = inSeries([...new Set(decision.members.map((member) => member.name))]);
+      const names = joinWithAnd([...new Set(decision.members.map((member) => member.name))]);
       return refused(`it is still a member of a running cluster (${names} answered)`, ways);
     }
     case 'unidentified-member': {

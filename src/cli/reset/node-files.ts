@@ -7,7 +7,7 @@ import type { OptionValues } from '../../config/options.ts';
 import type { Paths } from '../../config/paths.ts';
 import { marksOfNode } from '../../disk/machine-mark.ts';
 import { foldersFor, withServiceFolders } from '../../disk/mark-folders.ts';
-import { findDiskMissed } from '../../disk/missing-disk.ts';
+import { findMissingDiskByMarks } from '../../disk/missing-disk.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
@@ -75,7 +75,7 @@ export async function findNodeFiles(
     files: await existing([...stateFiles.map((name) => join(stateDir, name)), ...last]),
     markerDirs: [...new Set(foldersFor(env))],
     storeUrl: marks.find(({ mark }) => mark.store !== null)?.mark.store?.url ?? null,
-    missingDisk: (await findDiskMissed(dataDir, marks))?.problem ?? null,
+    missingDisk: (await findMissingDiskByMarks(dataDir, marks))?.problem ?? null,
   };
 }
 

@@ -1,15 +1,15 @@
 import { decideReset, membershipOf } from '../../../machines/lifecycle/reset.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { loadWays, type Ways } from '../../config/load-config.ts';
+import { loadLocalAccessConfig, type Ways } from '../../config/load-config.ts';
 import { harmless } from '../../errors/shown.ts';
-import { refuseOthersFolder } from '../../etcd/data-dir/ensure-data-dir.ts';
+import { refuseForeignDirectory } from '../../etcd/data-dir/ensure-data-dir.ts';
 import { moveAside } from '../../etcd/data-dir/move-aside.ts';
 import { acquireStateLock, isStateLockHeld } from '../../etcd/data-dir/state-lock.ts';
 import { isEtcdOn } from '../../etcd/process/adopt.ts';
-import { askHere } from '../client/ask-reports.ts';
+import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { refuseChangeByShadow } from '../etcd/own-cluster.ts';
-import { callWith } from '../output/command-line.ts';
+import { refuseChangeInObserveMode } from '../etcd/own-cluster.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
@@ -26,10 +26,10 @@ import { probeMember } from './probe-member.ts';
 
 export function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
-    refuseChangeByShadow(invocation, session);
-    const node = await loadWays(invocation.flags, session.environment);
-    await refuseOthersFolder('data', node.dataDir);
-    await refuseOthersFolder('state', node.stateDir);
+    refuseChangeInObserveMode(invocation, session);
+    const node = await loadLocalAccessConfig(invocation.flags, session.environment);
+    await refuseForeignDirectory('data', node.dataDir);
+    await refuseForeignDirectory('state', node.stateDir);
     const { terminal } = invocation;
     const isJson = isOn('json', invocation);
     const print = (lines: readonly string[]) =>
@@ -74,7 +74,7 @@ async function planReset(
   // An e2d whose state directory was deleted has no lock file, but recreates its socket.
   const e2dRuns =
     (!holdsLock && (await isStateLockHeld(node.stateDir))) ||
-    (await askHere(node.stateDir)) !== null;
+    (await askLocalStatus(node.stateDir)) !== null;
   const running = e2dRuns ? 'e2d' : (await isEtcdOn(node.dataDir)) ? 'etcd' : null;
   const probed = await Promise.all(
     (running === null ? membership.members : []).map(async (member) => ({
@@ -105,7 +105,7 @@ async function confirmReset(plan: ResetPlan, invocation: Invocation, { signal }:
   await confirm({
     sentence: 'This node will forget its cluster.',
     word: lineage,
-    command: callWith(`--yes --lineage ${lineage}`, invocation),
+    command: commandLineWith(`--yes --lineage ${lineage}`, invocation),
     terminal: invocation.terminal,
     signal,
   });

@@ -1,8 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
-import { nameOfMoment } from '../../../machines/backup/snapshot-id.ts';
-import { type Fetched, type HandRestore, restoringByHand } from '../../backup/restore/by-hand.ts';
-import type { HandSource } from '../../backup/restore/hand-source.ts';
+import { restorePointName } from '../../../machines/backup/snapshot-id.ts';
+import {
+  type Fetched,
+  type ManualRestore,
+  withManualRestore,
+} from '../../backup/restore/by-hand.ts';
+import type { ManualRestoreSource } from '../../backup/restore/hand-source.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
@@ -10,7 +14,7 @@ import type { Invocation } from '../command.ts';
 import { nodeConfigOf } from '../etcd/own-cluster.ts';
 import { etcdSearch } from '../etcd/search.ts';
 import { byteProgress } from '../output/byte-progress.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
@@ -34,7 +38,7 @@ export async function run(invocation: Invocation): Promise<number> {
     });
     const parts = { config, binaries, clock: systemClock, signal };
     return withSource(invocation, session, (source) =>
-      restoringByHand(parts, async (restore) => {
+      withManualRestore(parts, async (restore) => {
         const memberPlan = memberPlanOf(membersGiven(invocation), config, restore.present.identity);
         return restoreFrom(source, restore, { invocation, session, memberPlan, parts });
       }),
@@ -46,12 +50,12 @@ interface Restoring {
   readonly invocation: Invocation;
   readonly session: Session;
   readonly memberPlan: ReturnType<typeof memberPlanOf>;
-  readonly parts: Parameters<typeof restoringByHand>[0];
+  readonly parts: Parameters<typeof withManualRestore>[0];
 }
 
 async function restoreFrom(
-  source: HandSource,
-  restore: HandRestore,
+  source: ManualRestoreSource,
+  restore: ManualRestore,
   { invocation, session, memberPlan, parts: { config, binaries } }: Restoring,
 ): Promise<number> {
   const { terminal } = invocation;
@@ -78,7 +82,7 @@ async function restoreFrom(
     await confirm({
       sentence: `\n${config.dataDir} becomes a cluster of its own.`,
       word: 'restore',
-      command: callWith('--yes', seen),
+      command: commandLineWith('--yes', seen),
       terminal,
       signal: session.signal,
     });
@@ -99,17 +103,21 @@ function membersGiven(invocation: Invocation) {
   };
 }
 
-async function storedBytes(source: HandSource): Promise<number> {
+async function storedBytes(source: ManualRestoreSource): Promise<number> {
   if (source.kind === 'file') return (await stat(source.path)).size;
   return source.plan.entry.storedBytes;
 }
 
 /** Pins the command to the fetched backup, so that running it later does not pick a newer one. */
-function pinnedCall(invocation: Invocation, source: HandSource, fetched: Fetched): Invocation {
+function pinnedCall(
+  invocation: Invocation,
+  source: ManualRestoreSource,
+  fetched: Fetched,
+): Invocation {
   if (source.kind === 'file') return invocation;
   const { id, revision } = fetched.facts;
   const { flags } = invocation;
   const given = flags.given.filter(({ option }) => !(option in momentFlags));
-  const name = fetched.changesUpTo === null ? id : nameOfMoment(id, revision);
+  const name = fetched.changesUpTo === null ? id : restorePointName(id, revision);
   return { ...invocation, args: [name], flags: { ...flags, given } };
 }

@@ -1,11 +1,11 @@
 import { askStatus, wayTo } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { confirmLineage, nodeOf, refuseInVain } from './carry-out.ts';
+import { confirmLineage, nodeOf, throwIfNodeWouldRefuse } from './carry-out.ts';
 
 /**
  * Asks the node to cancel its own rollback request, or to abandon an acknowledged plan whose
@@ -17,7 +17,7 @@ export async function callOff(invocation: Invocation, session: Session): Promise
   const { cluster, node } = await askStatus(at, bounds);
   const { lineage } = cluster;
   const order = { kind: 'callOff', snapshotId: null, lineage } as const;
-  await refuseInVain(order, invocation, session);
+  await throwIfNodeWouldRefuse(order, invocation, session);
   await (lineage === null
     ? confirmWithoutLineage(node.name, invocation, session)
     : confirmLineage(lineage, invocation, session, 'The cluster then does not go back.'));
@@ -42,7 +42,7 @@ async function confirmWithoutLineage(
     sentence:
       'If the coordinator of the plan has carried it out and comes back, there are two clusters.',
     word: name,
-    command: callWith('--yes', invocation),
+    command: commandLineWith('--yes', invocation),
     terminal: invocation.terminal,
     signal,
   });

@@ -1,11 +1,11 @@
-import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { resolvePaths } from '../../config/paths.ts';
-import { askInspection, askObstacle, askReceipt, wayTo } from '../client/ask-reports.ts';
+import { askInspection, askReceipt, askRestoreBlocker, wayTo } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
@@ -39,21 +39,21 @@ export function nodeOf(invocation: Invocation, session: Session): Promise<NodeAd
 
 /** Asks the node why it would refuse a request now. Returns null if it would not. */
 export async function obstacleTo(
-  order: RestoreOrder,
+  order: OperatorRestoreRequest,
   invocation: Invocation,
   session: Session,
 ): Promise<string | null> {
   const { timeoutMs } = limitsIn(invocation);
   const node = await nodeOf(invocation, session);
-  return askObstacle(node, order, { timeoutMs, signal: session.signal });
+  return askRestoreBlocker(node, order, { timeoutMs, signal: session.signal });
 }
 
 /**
  * Throws `E2D_RESTORE_REFUSED` if the node would refuse the request, so that the operator is not
  * asked to confirm it needlessly.
  */
-export async function refuseInVain(
-  order: RestoreOrder,
+export async function throwIfNodeWouldRefuse(
+  order: OperatorRestoreRequest,
   invocation: Invocation,
   session: Session,
 ): Promise<void> {
@@ -81,7 +81,7 @@ export async function confirmLineage(
   await confirm({
     sentence,
     word: lineage,
-    command: callWith(`--yes --lineage ${lineage}`, invocation),
+    command: commandLineWith(`--yes --lineage ${lineage}`, invocation),
     terminal: invocation.terminal,
     signal,
   });
@@ -95,7 +95,7 @@ export async function carryOut(
   {
     order,
     leftBehind,
-  }: { readonly order: RestoreOrder; readonly leftBehind: RevisionRange | null },
+  }: { readonly order: OperatorRestoreRequest; readonly leftBehind: RevisionRange | null },
   invocation: Invocation,
   session: Session,
 ): Promise<void> {

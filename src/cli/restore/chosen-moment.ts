@@ -6,7 +6,7 @@ import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { nameOfPlan, requestNamed } from '../../backup/snapshots/follow-plan.ts';
 import type { Invocation } from '../command.ts';
 import { momentOf } from '../snapshot/moment-of.ts';
-import { tellProblems } from '../snapshot/session.ts';
+import { printWarnings } from '../snapshot/session.ts';
 import { refused } from './refusals.ts';
 
 /** Builds the restore request from the argument and `--to-time` or `--to-revision`. */
@@ -36,7 +36,7 @@ export async function warnOfLaterChanges(
   const newest = newestIn(await backup.logOf(entry));
   if (newest <= entry.record.revision) return;
   const warning = `Changes up to revision ${newest} are stored after this snapshot, and are left out. To include them, give ${entry.id}@latest.`;
-  tellProblems([warning], invocation);
+  printWarnings([warning], invocation);
 }
 
 export interface ShownPlan {

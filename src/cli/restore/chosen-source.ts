@@ -1,4 +1,4 @@
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import {
   lossOf,
   type RankedSource,
@@ -42,7 +42,7 @@ export function chosenSource(
 function proposed({ best, unfathomed, sources }: RankedSources, withOwnData: string): RankedSource {
   if (unfathomed.length > 0) {
     throw refused(
-      `${unfathomedInWords(unfathomed)}: it may be more than all that is known.`,
+      `${describeUnknownData(unfathomed)}: it may be more than all that is known.`,
       `Wait until its etcd answers, or see there what "e2d status" says; or go on all the same with what is here: "${withOwnData}", or with a snapshot: --source ID.`,
     );
   }
@@ -68,7 +68,7 @@ function proposed({ best, unfathomed, sources }: RankedSources, withOwnData: str
 }
 
 /** Returns a clause such as `How much data n1 has is not known`. */
-export function unfathomedInWords(survivors: readonly Survivor[]): string {
-  const names = inSeries(survivors.map(({ name }) => name));
+export function describeUnknownData(survivors: readonly Survivor[]): string {
+  const names = joinWithAnd(survivors.map(({ name }) => name));
   return `How much data ${names} ${survivors.length === 1 ? 'has' : 'have'} is not known`;
 }

@@ -2,7 +2,7 @@ import { duration, matching, text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Command } from '../command.ts';
-import { readingKeys, store, tls, whichNode } from '../common-flags.ts';
+import { nodeSelectionFlags, readingKeys, store, tls } from '../common-flags.ts';
 import { momentFlags } from '../snapshot/moment-flags.ts';
 
 const word = {
@@ -39,7 +39,7 @@ export const restoreCommands: readonly Command[] = [
       }),
       ...momentFlags,
       ...word,
-      ...whichNode,
+      ...nodeSelectionFlags,
       ...store,
       ...readingKeys,
       ...remoteFlags,
@@ -68,7 +68,7 @@ export const restoreCommands: readonly Command[] = [
         defaultNote: 'the most complete source',
       }),
       ...word,
-      ...whichNode,
+      ...nodeSelectionFlags,
       ...store,
       ...readingKeys,
       ...tls,

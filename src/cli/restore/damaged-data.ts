@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import type { RestoreOrder } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { isUnchecked, reportOfCheck, salvageOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { checkData } from '../../etcd/data-dir/check-data.ts';
@@ -35,7 +35,9 @@ export async function withOwnCheck(
 }
 
 /** Returns the revision of the damaged data that the operator saw, for the daemon to compare. */
-export function shownOfDamaged({ etcd }: StatusReport): Pick<RestoreOrder, 'ownRevision'> {
+export function shownOfDamaged({
+  etcd,
+}: StatusReport): Pick<OperatorRestoreRequest, 'ownRevision'> {
   return etcd.check === undefined ? {} : { ownRevision: salvageOf(etcd.check)?.revision ?? 0 };
 }
 
@@ -51,7 +53,7 @@ export function damageLines({ node, etcd, peers }: StatusReport): readonly strin
   const unchecked = nodes.filter(isUnchecked).map(({ name }) => name);
   if (names.length === 0) return [];
   return [
-    `The data on ${inSeries(names.toSorted())} is damaged. Later writes that only it holds will be lost.`,
+    `The data on ${joinWithAnd(names.toSorted())} is damaged. Later writes that only it holds will be lost.`,
     'Their number is unknown.',
     ...unchecked.map(
       (name) => `The database on ${name} may still be readable. "e2d recover" there checks it.`,

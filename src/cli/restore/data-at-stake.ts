@@ -1,20 +1,20 @@
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { inSeries } from '../../../machines/in-series.ts';
-import { isBeside } from '../../../machines/quorum.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
+import { isNodeOfMember } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 
 /**
  * Returns why no snapshot can be restored now, even with confirmation: other nodes have data, or
  * may have (S2). Returns null if none has.
  */
-export function heldData({ peers, waitingFor }: StatusReport): string | null {
+export function peerDataBlocker({ peers, waitingFor }: StatusReport): string | null {
   // The node may already know that a peer's data is irrelevant, as with a member that has left.
   const isClear = waitingFor?.rule === 'S4' || waitingFor?.rule === 'S6';
   const holders = peers.filter(
     ({ data, status }) => status === 'running' || (data !== 'none' && !isClear),
   );
   if (holders.length === 0) return null;
-  const names = inSeries(holders.map(({ name }) => name));
+  const names = joinWithAnd(holders.map(({ name }) => name));
   return `${names} ${holders.length === 1 ? 'has' : 'have'} data, or may have, and data outranks every snapshot (S2)`;
 }
 
@@ -22,11 +22,14 @@ export function heldData({ peers, waitingFor }: StatusReport): string | null {
  * Returns the voters recorded in this snapshot that are not reachable. They may still have the
  * cluster's data (S2). The node reports one blocker at a time, so it may not mention them.
  */
-export function votersAway({ etcd, peers }: StatusReport, entry: SnapshotEntry): readonly string[] {
+export function unreachableVoters(
+  { etcd, peers }: StatusReport,
+  entry: SnapshotEntry,
+): readonly string[] {
   if (entry.kind !== 'e2d') return [];
   const own = { peerUrl: '', clientUrl: etcd.clientUrl };
   const here = [own, ...peers.filter(({ liveness }) => liveness === 'alive')];
   return entry.record.members
-    .filter((member) => !member.learner && !here.some((node) => isBeside(node, member)))
+    .filter((member) => !member.learner && !here.some((node) => isNodeOfMember(node, member)))
     .map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`);
 }

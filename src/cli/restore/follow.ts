@@ -17,7 +17,7 @@ export interface FollowOptions {
 
 const missedAfterMs = 10_000;
 /** Stop following after this long without an answer. A service manager restarts e2d sooner. */
-const givenUpAfterMs = 60_000;
+const stopFollowingAfterMs = 60_000;
 /** The time that a plan's nodes need to notice that it was withdrawn, or to execute it. */
 const unsureForMs = 30_000;
 
@@ -29,25 +29,25 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
   const { watch, tell, signal, waitMs, pauseMs = 300, nowMs = () => performance.now() } = options;
   const endMs = nowMs() + waitMs;
   let heardMs = nowMs();
-  let isMissed = false;
+  let isKnownSnapshotMissing = false;
   let sureMs = heardMs;
   /** Why the outcome was unknown in the last answer. Kept because a failed e2d answers no more. */
   let doubt: string | null = null;
   for (;;) {
     if (signal.aborted) {
       // If e2d has exited, only its next start shows whether it still has the request.
-      throw isMissed ? unheard(doubt) : leftAlone(watch, signal.reason);
+      throw isKnownSnapshotMissing ? unheard(doubt) : followInterruptedError(watch, signal.reason);
     }
     const report = await reportOrNull(options);
     const silentMs = nowMs() - heardMs;
-    if (report === null && silentMs >= missedAfterMs && !isMissed) {
-      isMissed = true;
+    if (report === null && silentMs >= missedAfterMs && !isKnownSnapshotMissing) {
+      isKnownSnapshotMissing = true;
       tell('The e2d that took the order does not answer: it may have ended, or be starting again.');
     }
-    if (report === null && silentMs >= givenUpAfterMs) throw unheard(doubt);
+    if (report === null && silentMs >= stopFollowingAfterMs) throw unheard(doubt);
     if (report !== null) {
       heardMs = nowMs();
-      isMissed = false;
+      isKnownSnapshotMissing = false;
       const { lines, verdict } = watch.note(report);
       for (const line of lines) tell(line);
       if (verdict.kind === 'done') return report;
@@ -111,7 +111,7 @@ function overtaken(by: readonly string[]): E2dError {
  * Returns the error for an interrupted command. The cluster already has the request, so repeating
  * it could restore the cluster twice.
  */
-function leftAlone({ kind }: RestoreWatch, cause: unknown): E2dError {
+function followInterruptedError({ kind }: RestoreWatch, cause: unknown): E2dError {
   return new E2dError('This command has ended, and the restore goes on in the cluster.', {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy: `Do not give the order again: "e2d status" shows how far it is.${wayBack(kind)}`,

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { HandSource } from '../../backup/restore/hand-source.ts';
+import type { ManualRestoreSource } from '../../backup/restore/hand-source.ts';
 import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
 import { readKeys } from '../../backup/snapshots/open-snapshots.ts';
 import { snapshotKeyFilesOf } from '../../config/snapshot-config.ts';
@@ -21,7 +21,7 @@ import { requestOf, warnOfLaterChanges } from './chosen-moment.ts';
 export async function withSource<T>(
   invocation: Invocation,
   session: Session,
-  work: (source: HandSource) => Promise<T>,
+  work: (source: ManualRestoreSource) => Promise<T>,
 ): Promise<T> {
   const { environment, values } = session;
   const moment = momentOf(invocation);

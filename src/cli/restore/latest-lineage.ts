@@ -1,6 +1,6 @@
 import { lineagesSince } from '../../../machines/backup/lineages.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 
 /**
@@ -29,7 +29,7 @@ export function latestLineage(
     return { lineage: null, sentence };
   }
   if (others.length > 0) {
-    const sentence = `Lineages ${inSeries(since)} may each be the latest: one took up where the other ended, as the cluster itself or as a copy.`;
+    const sentence = `Lineages ${joinWithAnd(since)} may each be the latest: one took up where the other ended, as the cluster itself or as a copy.`;
     return { lineage: null, sentence };
   }
   if (latest === own) return { lineage: latest, sentence: null };

@@ -1,4 +1,4 @@
-import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import {
   type RankedSource,
   type RankedSources,
@@ -7,13 +7,13 @@ import {
 } from '../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Invocation } from '../command.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { ownFlag } from '../own-flags.ts';
 import { chosenSource } from './chosen-source.ts';
 import { reachedByDamaged, shownOfDamaged } from './damaged-data.ts';
 import type { LatestLineage } from './latest-lineage.ts';
 import { recoverableLineage, refused } from './refusals.ts';
-import { type RecoveryView, renderIntent, renderRemains } from './render-recovery.ts';
+import { type RecoveryView, renderIntent, renderRecoverySources } from './render-recovery.ts';
 import type { StoredSources } from './stored-sources.ts';
 
 /** The decisions of `e2d recover`. They do no I/O, so that the simulation can run them too. */
@@ -38,7 +38,7 @@ interface Remains {
 }
 
 interface RecoveryPlan {
-  readonly order: RestoreOrder & { readonly lineage: string };
+  readonly order: OperatorRestoreRequest & { readonly lineage: string };
   readonly chosen: RankedSource;
 }
 
@@ -64,15 +64,15 @@ export function planRecovery(
   const { terminal } = invocation;
   const { report } = view;
   const lineage = recoverableLineage(told);
-  terminal.out(renderRemains(view));
+  terminal.out(renderRecoverySources(view));
   const named = ownFlag('source', invocation);
-  const withOwnData = callWith('--source this-node', invocation);
+  const withOwnData = commandLineWith('--source this-node', invocation);
   if (named === undefined) refuseWithoutLineage(stored.latest, withOwnData);
   const source = typeof named === 'string' ? named : null;
   const chosen = chosenSource(view.ranked, source, stored.find, withOwnData);
   if (source === null && chosen.source.kind === 'snapshot' && stored.refusal) throw stored.refusal;
   terminal.out(renderIntent(chosen, view));
-  if (named === undefined) refuseWithoutStore(report, stored.problem, withOwnData);
+  if (named === undefined) refuseUnreadableStore(report, stored.problem, withOwnData);
   const latest = stored.latest.lineage ?? lineage;
   const snapshotId = chosen.source.kind === 'snapshot' ? chosen.source.snapshot.id : null;
   const successor = latest === lineage ? {} : { successor: latest };
@@ -83,7 +83,7 @@ export function planRecovery(
 }
 
 /** Returns the revision of this node's data that the operator was shown. */
-function ownRevisionIn({ sources }: RankedSources): Pick<RestoreOrder, 'ownRevision'> {
+function ownRevisionIn({ sources }: RankedSources): Pick<OperatorRestoreRequest, 'ownRevision'> {
   const own = sources.flatMap(({ source }) =>
     source.kind === 'survivor' && source.survivor.isOwn ? [source.survivor] : [],
   )[0];
@@ -112,7 +112,7 @@ function refuseWithoutLineage({ lineage, sentence }: LatestLineage, withOwnData:
  * S15: throws `E2D_RESTORE_REFUSED` if the backup store cannot be read, because it may hold more
  * than the proposed source.
  */
-function refuseWithoutStore(
+function refuseUnreadableStore(
   { snapshots }: StatusReport,
   problem: string | null,
   withOwnData: string,

@@ -1,6 +1,6 @@
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { blocker } from '../../../machines/preflight/finding.ts';
 import {
   checkPeerDisks,
@@ -16,10 +16,10 @@ import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { nodeOf, obstacleTo } from './carry-out.ts';
-import { settledObstacle } from './settled-obstacle.ts';
+import { settledRestoreBlocker } from './settled-obstacle.ts';
 
 interface Intended {
-  readonly order: RestoreOrder;
+  readonly order: OperatorRestoreRequest;
   readonly report: StatusReport;
   /** Null for the node's own data. */
   readonly source: RestoreSource | null;
@@ -33,10 +33,14 @@ export async function preflightRestore(
 ): Promise<void> {
   const options = { timeoutMs: Number(ownFlag('timeout', invocation)), signal: session.signal };
   const disk = await askRestoreDisk(await nodeOf(invocation, session), options);
-  const obstacle = await settledObstacle(() => obstacleTo(order, invocation, session), report, {
-    tell: invocation.terminal.err,
-    signal: session.signal,
-  });
+  const obstacle = await settledRestoreBlocker(
+    () => obstacleTo(order, invocation, session),
+    report,
+    {
+      tell: invocation.terminal.err,
+      signal: session.signal,
+    },
+  );
   const refusal = blocker(
     `The node would refuse this request: ${obstacle}.`,
     'Nothing was changed. "e2d status" shows what the node is waiting for.',

@@ -1,18 +1,18 @@
-import { outcomeTold } from '../../../machines/backup/defects.ts';
+import { reportedTestOutcome } from '../../../machines/backup/defects.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { isBehind, type LogPosition } from '../../../machines/backup/snapshot-order.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { largest } from '../../../machines/largest.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { salvageOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
-import { ageInWords, sizeInWords } from '../output/amounts.ts';
+import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { damageLines } from './damaged-data.ts';
-import { heldData, votersAway } from './data-at-stake.ts';
-import { rangeInWords } from './receipt.ts';
+import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
+import { formatRevisionRange } from './receipt.ts';
 
 export interface PreviewParts {
   readonly report: StatusReport;
@@ -35,7 +35,7 @@ export interface PreviewParts {
  * Returns the revisions that the cluster wrote after the snapshot. Returns null when there are
  * none, or when the two cannot be compared.
  */
-export function leftBehindOf(parts: PreviewParts): RevisionRange | null {
+export function discardedRangeOf(parts: PreviewParts): RevisionRange | null {
   const { report, position, entry, reached = 0 } = parts;
   if (entry.kind !== 'e2d') return null;
   const { lineage, revision } = entry.record;
@@ -46,7 +46,7 @@ export function leftBehindOf(parts: PreviewParts): RevisionRange | null {
 }
 
 /** Compares a running cluster with the snapshot that it will be rolled back to. */
-export function renderGoingBack(parts: PreviewParts): string {
+export function renderRollback(parts: PreviewParts): string {
   const { report, entry } = parts;
   return [
     ...sideBySide(parts),
@@ -67,12 +67,12 @@ export function renderGoingBack(parts: PreviewParts): string {
 
 /** Shows the snapshot that will restore a cluster that has no data. */
 export function renderApproval(parts: PreviewParts): string {
-  const range = leftBehindOf(parts);
+  const range = discardedRangeOf(parts);
   return [
     ...snapshotLines(parts),
     '',
     ...atStakeLines(parts),
-    ...(range === null ? [] : [`What is known to be left behind: ${rangeInWords(range)}.`]),
+    ...(range === null ? [] : [`What is known to be left behind: ${formatRevisionRange(range)}.`]),
     '',
   ].join('\n');
 }
@@ -81,8 +81,8 @@ export function renderApproval(parts: PreviewParts): string {
 export function renderRebuild(parts: PreviewParts): string {
   const { report, entry } = parts;
   const { node, etcd, cluster, peers } = report;
-  const range = leftBehindOf(parts);
-  const away = votersAway(report, entry);
+  const range = discardedRangeOf(parts);
+  const away = unreachableVoters(report, entry);
   const isOwn = entry.kind === 'e2d' && entry.record.lineage === cluster.lineage;
   const salvageable = [{ name: node.name, salvage: salvageOf(etcd.check) }, ...peers].flatMap(
     ({ name, salvage }) =>
@@ -97,10 +97,12 @@ export function renderRebuild(parts: PreviewParts): string {
     '',
     `The cluster is rebuilt from this snapshot, with ${node.name} as its first member.`,
     ...(isOwn ? [] : [`Will be discarded: all writes of lineage ${cluster.lineage}.`]),
-    ...(range === null ? [] : [`Will be discarded: ${rangeInWords(range)}.`]),
+    ...(range === null ? [] : [`Will be discarded: ${formatRevisionRange(range)}.`]),
     ...salvageable,
     ...damageLines(report),
-    ...(away.length === 0 ? [] : [`Writes that reached only ${inSeries(away)} will be lost too.`]),
+    ...(away.length === 0
+      ? []
+      : [`Writes that reached only ${joinWithAnd(away)} will be lost too.`]),
     'The damaged data is moved aside.',
     ...expiryLines,
     '',
@@ -117,15 +119,15 @@ function snapshotLines(parts: PreviewParts): readonly string[] {
 }
 
 function atStakeLines({ report, entry }: PreviewParts): readonly string[] {
-  const held = heldData(report);
+  const held = peerDataBlocker(report);
   if (held !== null) return [`Not now: ${held}.`];
-  const away = votersAway(report, entry);
+  const away = unreachableVoters(report, entry);
   return [
     `No node here has data: all ${report.cluster.requiredSize} restore this snapshot, as a new lineage.`,
     ...(away.length === 0
       ? []
       : [
-          `NOT HERE, though of the cluster that the snapshot is of: ${inSeries(away)}.`,
+          `NOT HERE, though of the cluster that the snapshot is of: ${joinWithAnd(away)}.`,
           'What may still be there is given up, and does not come back with the machine (S2).',
         ]),
   ];
@@ -147,10 +149,10 @@ function sideBySide(parts: PreviewParts): string[] {
 
 /** Prefers the size from the node's own etcd, because the members are polled less often. */
 function sizeNow({ etcd, members, membersAgeMs }: StatusReport): string {
-  if (etcd.room !== null) return sizeInWords(etcd.room.sizeBytes);
+  if (etcd.room !== null) return formatSize(etcd.room.sizeBytes);
   const own = members.find(({ id }) => id === etcd.memberId);
   if (own?.dbSizeBytes == null) return '?';
-  return `${sizeInWords(own.dbSizeBytes)}, ${ageInWords(membersAgeMs ?? 0)} ago`;
+  return `${formatSize(own.dbSizeBytes)}, ${formatAge(membersAgeMs ?? 0)} ago`;
 }
 
 function snapshotFacts({
@@ -160,12 +162,12 @@ function snapshotFacts({
 }: PreviewParts): readonly (readonly [string, string])[] {
   const record = entry.kind === 'e2d' ? entry.record : null;
   const proof = entry.kind === 'e2d' ? entry.proof : null;
-  const age = (utc: string) => ageInWords(nowMs - Date.parse(utc));
+  const age = (utc: string) => formatAge(nowMs - Date.parse(utc));
   const agoOf = (utc: string) => `${age(utc)} ago (${utc})`;
   const proven =
     proof === null
       ? 'never'
-      : `${{ proven: 'yes', inconclusive: 'not compared', failed: 'FAILED' }[outcomeTold(proof)]}, ${age(proof.provenAt)} ago`;
+      : `${{ proven: 'yes', inconclusive: 'not compared', failed: 'FAILED' }[reportedTestOutcome(proof)]}, ${age(proof.provenAt)} ago`;
   return [
     ['lineage', record?.lineage ?? '?'],
     ['revision', String(record?.revision ?? '?')],
@@ -174,7 +176,7 @@ function snapshotFacts({
     ...(changedAtMs === undefined
       ? []
       : [['last change', agoOf(utcSeconds(changedAtMs))] as const]),
-    ['size', sizeInWords(record?.content.sizeBytes ?? entry.storedBytes)],
+    ['size', formatSize(record?.content.sizeBytes ?? entry.storedBytes)],
     // Only a restore test counts the keys.
     ...(proof?.keys == null ? [] : [['keys', String(proof.keys)] as const]),
     ['proven', proven],
@@ -208,11 +210,11 @@ function leftBehindLines(parts: PreviewParts): readonly string[] {
       'The cluster was rolled back after this snapshot: ALL that it wrote since then is left behind.',
     ];
   }
-  const range = leftBehindOf(parts);
+  const range = discardedRangeOf(parts);
   return [
     range === null
       ? 'Nothing was written after the snapshot, as etcd says now.'
-      : `What is left behind: ${rangeInWords(range)}, and what is written until then.`,
+      : `What is left behind: ${formatRevisionRange(range)}, and what is written until then.`,
   ];
 }
 

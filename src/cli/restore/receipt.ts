@@ -35,7 +35,7 @@ function securedInWords({ freshSnapshot, kind, copy }: RestoreReceipt): string {
  */
 function leftBehindInWords({ source, before, leftBehind, copy }: RestoreReceipt): string {
   if (copy !== undefined) return `the history of the keys, to revision ${copy.ofRevision}`;
-  if (leftBehind !== null) return rangeInWords(leftBehind);
+  if (leftBehind !== null) return formatRevisionRange(leftBehind);
   const isOfOther = source.lineage !== null && source.lineage !== before.lineage;
   return isOfOther && before.lineage !== null
     ? `all of lineage ${before.lineage}`
@@ -43,6 +43,6 @@ function leftBehindInWords({ source, before, leftBehind, copy }: RestoreReceipt)
 }
 
 /** Formats a range such as `revisions 891 to 900 (10)`. */
-export function rangeInWords({ from, to }: RevisionRange): string {
+export function formatRevisionRange({ from, to }: RevisionRange): string {
   return from === to ? `revision ${from}` : `revisions ${from} to ${to} (${to - from + 1})`;
 }

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { refuseUnfit } from '../../config/bad-config.ts';
+import { throwOnConfigProblems } from '../../config/bad-config.ts';
 import { openFindings } from '../../config/given.ts';
 import { decideTls } from '../../config/tls-files.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
@@ -35,7 +35,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const told = await settledReport(ask, invocation, session);
     recoverableLineage(told);
     const report = await withOwnCheck(told, dataDir, session.signal);
-    const findings = await findRemains(report, invocation, session);
+    const findings = await findRecoverySources(report, invocation, session);
     const view = viewOf(report, findings);
     const { stored } = findings;
     const { order, chosen } = planRecovery({ told, view, stored }, invocation);
@@ -78,7 +78,7 @@ async function settledReport(
   }
 }
 
-async function findRemains(
+async function findRecoverySources(
   report: StatusReport,
   invocation: Invocation,
   session: Session,
@@ -111,7 +111,7 @@ async function findRemains(
 async function tlsOf({ command }: Invocation, { values, environment }: Session) {
   const findings = openFindings();
   const { tls } = decideTls(values, new Map(), { environment, findings });
-  refuseUnfit(findings, helpOf(command));
+  throwOnConfigProblems(findings, helpOf(command));
   return endpointTls(tls);
 }
 

@@ -1,8 +1,8 @@
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
-/** The requests that `e2d restore` can make, depending on the node's state. See `RestoreOrder`. */
+/** The requests that `e2d restore` can make, depending on the node's state. See `OperatorRestoreRequest`. */
 export type RestoreMode = 'approve' | 'goBack' | 'rebuild';
 
 /**
@@ -14,7 +14,8 @@ export function restoreModeOf(report: StatusReport): RestoreMode {
   if (hasOnlyDamagedData(report)) return 'rebuild';
   if (awaitsRestore(report)) return 'approve';
   if (quorum.state === 'held' && cluster.lineage !== null) return 'goBack';
-  if (quorum.witnesses.length > 0) throw onlyHere(report, 'Type "e2d restore" on one of them.');
+  if (quorum.witnesses.length > 0)
+    throw localEtcdOnlyError(report, 'Type "e2d restore" on one of them.');
   if (quorum.state === 'lost') {
     throw refused(
       'The cluster has lost its quorum, and cannot be asked to go back.',
@@ -57,7 +58,7 @@ export function recoverableLineage(report: StatusReport): string {
       'To have it go back to a snapshot, use "e2d restore ID".',
     );
   }
-  if (quorum.witnesses.length > 0) throw onlyHere(report, 'Nothing is to be recovered.');
+  if (quorum.witnesses.length > 0) throw localEtcdOnlyError(report, 'Nothing is to be recovered.');
   if (cluster.lineage !== null) return cluster.lineage;
   if (node.name === '') {
     throw refused(
@@ -78,9 +79,9 @@ export function recoverableLineage(report: StatusReport): string {
 }
 
 /** Returns the error for a node whose own etcd is failing while its peers report quorum. */
-function onlyHere({ quorum, node }: StatusReport, remedy: string): E2dError {
+function localEtcdOnlyError({ quorum, node }: StatusReport, remedy: string): E2dError {
   return refused(
-    `The cluster has quorum, by the word of ${inSeries(quorum.witnesses)}: only the etcd of node ${node.name} is cut off, or ill.`,
+    `The cluster has quorum, by the word of ${joinWithAnd(quorum.witnesses)}: only the etcd of node ${node.name} is cut off, or ill.`,
     `${remedy} "e2d status" says what this node waits for.`,
   );
 }

@@ -6,12 +6,12 @@ import type {
 } from '../../../machines/recovery/rank-sources.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
-import { ageInWords, sizeInWords } from '../output/amounts.ts';
+import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
-import { unfathomedInWords } from './chosen-source.ts';
+import { describeUnknownData } from './chosen-source.ts';
 import { damageLines } from './damaged-data.ts';
 import type { LatestLineage } from './latest-lineage.ts';
-import { rangeInWords } from './receipt.ts';
+import { formatRevisionRange } from './receipt.ts';
 
 export interface RecoveryView {
   readonly report: StatusReport;
@@ -30,7 +30,7 @@ const header = ['SOURCE', 'TERM', 'INDEX', 'REVISION', 'SIZE', 'AGE', 'PROVEN', 
 const spare = ['TERM', 'INDEX', 'SIZE', 'PROVEN', 'REVISION', 'AGE'];
 
 /** S15: compares the remaining sources, and shows what each choice would lose. */
-export function renderRemains(view: RecoveryView): string {
+export function renderRecoverySources(view: RecoveryView): string {
   const { report, latest, ranked, storeProblem, olderSnapshots, movedAside } = view;
   const { peers, node, cluster } = report;
   const members = report.etcd.membersInData ?? report.members;
@@ -59,14 +59,16 @@ export function renderRemains(view: RecoveryView): string {
           `Data that was moved aside here is not compared. It may be older or newer: ${movedAside.join(', ')}`,
         ]),
     '',
-    ...(allAreHere(report, members) ? [] : silentLines(silent.map(({ name, id }) => name || id))),
+    ...(allMembersAccountedFor(report, members)
+      ? []
+      : unreachableMemberLines(silent.map(({ name, id }) => name || id))),
     proposalInWords(ranked),
     '',
   ].join('\n');
 }
 
 function proposalInWords({ best, unfathomed }: RankedSources): string {
-  if (unfathomed.length > 0) return `Nothing is proposed. ${unfathomedInWords(unfathomed)}.`;
+  if (unfathomed.length > 0) return `Nothing is proposed. ${describeUnknownData(unfathomed)}.`;
   return best === null
     ? 'Nothing is left that could be proposed.'
     : `Proposed: ${sourceName(best.source)}, the most complete source that is known.`;
@@ -76,7 +78,7 @@ function proposalInWords({ best, unfathomed }: RankedSources): string {
  * Tells whether every member of the cluster is accounted for by a live node with data. The required
  * size counts only if the members are unknown, because it does not drop when a member leaves.
  */
-function allAreHere(
+function allMembersAccountedFor(
   { etcd, cluster, peers }: StatusReport,
   members: readonly Pick<MemberReport, 'id' | 'peerUrl'>[],
 ): boolean {
@@ -96,7 +98,7 @@ function isAlive({ liveness }: StatusReport['peers'][number]): boolean {
   return liveness === 'alive';
 }
 
-function silentLines(names: readonly string[]): readonly string[] {
+function unreachableMemberLines(names: readonly string[]): readonly string[] {
   return [
     ...(names.length === 0 ? [] : [`No sign of: ${names.join(', ')}.`]),
     'Members that do not answer may only be cut off from here, and serve: ask "e2d status" there',
@@ -114,8 +116,8 @@ function losing(ranked: RankedSource, { lineage, unfathomed, sources }: RankedSo
     ({ source: one }) => one.kind === 'survivor' && one.survivor.damage,
   );
   if (unfathomed.length > 0 || isAnyDamaged)
-    return lost === null ? '?' : `${rangeInWords(lost)} or more`;
-  if (lost !== null) return rangeInWords(lost);
+    return lost === null ? '?' : `${formatRevisionRange(lost)} or more`;
+  if (lost !== null) return formatRevisionRange(lost);
   const isOlder = source.kind === 'survivor' && source.survivor.status?.isOlder;
   return isOlder ? 'what came later: it is an older copy' : 'nothing that is known';
 }
@@ -131,7 +133,7 @@ function rowOf(ranked: RankedSource, all: RankedSources): readonly string[] {
             String(status.raftTerm),
             String(status.index),
             String(revision ?? '?'),
-            status.dbSizeBytes === null ? '?' : sizeInWords(status.dbSizeBytes),
+            status.dbSizeBytes === null ? '?' : formatSize(status.dbSizeBytes),
           ];
     return [sourceName(source), ...facts, 'now', '-', losing(ranked, all)];
   }
@@ -141,8 +143,8 @@ function rowOf(ranked: RankedSource, all: RankedSources): readonly string[] {
     String(raftTerm ?? '?'),
     String(raftIndex ?? '?'),
     String(revision ?? '?'),
-    sizeInWords(storedBytes),
-    ageInWords(ageMs),
+    formatSize(storedBytes),
+    formatAge(ageMs),
     { proven: 'yes', inconclusive: 'not compared', failed: 'FAILED', none: 'never' }[proof],
     losing(ranked, all),
   ];
@@ -195,7 +197,7 @@ function lossInWords(
   if (unfit !== null || isOfOtherLineage(source, lineage)) {
     return `It is not of lineage ${lineage ?? 'that the cluster was last'}: EVERYTHING that the cluster holds is lost for it.`;
   }
-  const known = lost === null ? null : `Lost for the cluster: ${rangeInWords(lost)}.`;
+  const known = lost === null ? null : `Lost for the cluster: ${formatRevisionRange(lost)}.`;
   const others = ranked.unfathomed.filter(
     (one) => source.kind === 'snapshot' || source.survivor.name !== one.name,
   );
@@ -204,7 +206,7 @@ function lossInWords(
       ? 'No readable source has more.'
       : 'Nothing that is known is lost.';
   if (others.length === 0) return known ?? none;
-  const unknown = `${unfathomedInWords(others)}: WHATEVER only that data holds is lost, too.`;
+  const unknown = `${describeUnknownData(others)}: WHATEVER only that data holds is lost, too.`;
   return known === null ? unknown : `${known}\n${unknown}`;
 }
 

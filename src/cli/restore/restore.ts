@@ -2,7 +2,7 @@ import { currentLineage } from '../../../machines/backup/lineages.ts';
 import { revisionReached } from '../../../machines/backup/past.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
-import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
@@ -13,15 +13,15 @@ import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { momentFlags } from '../snapshot/moment-flags.ts';
 import { readBackup, seekerFor } from '../snapshot/past.ts';
-import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
+import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
 import { callOff } from './call-off.ts';
 import { carryOut, confirmLineage, nodeOf } from './carry-out.ts';
 import { newestListed, requestOf, shownPlan, warnOfLaterChanges } from './chosen-moment.ts';
 import { reachedByDamaged, shownOfDamaged } from './damaged-data.ts';
-import { heldData, votersAway } from './data-at-stake.ts';
+import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
 import { latestLineage } from './latest-lineage.ts';
 import { backupSource, preflightRestore } from './preflight.ts';
-import { leftBehindOf, renderApproval, renderGoingBack, renderRebuild } from './preview.ts';
+import { discardedRangeOf, renderApproval, renderRebuild, renderRollback } from './preview.ts';
 import { type RestoreMode, refused, restoreModeOf } from './refusals.ts';
 
 interface Found {
@@ -39,7 +39,7 @@ interface Found {
   readonly changedAtMs?: number;
 }
 
-const previews = { approve: renderApproval, goBack: renderGoingBack, rebuild: renderRebuild };
+const previews = { approve: renderApproval, goBack: renderRollback, rebuild: renderRebuild };
 
 /**
  * Approves the restore of a cluster that lost all its data, or rolls back a running one. The node
@@ -55,7 +55,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const { lineage } = order;
     await preflightRestore({ order, report, source: found.source }, invocation, session);
     if (isOn('dry-run', invocation)) return 0;
-    if (givesUp(found) && lineage !== null) {
+    if (needsLineageConfirmation(found) && lineage !== null) {
       // Pin the command to this snapshot, so that running it later does not pick a newer one.
       const others = invocation.flags.given.filter(({ option }) => !(option in momentFlags));
       const flags = { ...invocation.flags, given: others };
@@ -77,14 +77,14 @@ export function planOrder(found: Found, nowMs: number, { terminal }: Invocation)
   terminal.out(previews[mode](view));
   const lineage = report.cluster.lineage ?? lineageOf(entry);
   const order = { kind: mode, snapshotId: entry.id, lineage, ...rebuildTerms(found) };
-  const held = mode === 'approve' ? heldData(report) : null;
+  const held = mode === 'approve' ? peerDataBlocker(report) : null;
   if (held !== null) {
     throw refused(
       `No snapshot is restored now: ${held}.`,
       'Nothing was done. Bring that cluster back; if too few of it are left, "e2d recover" there goes on with them.',
     );
   }
-  return { order, leftBehind: leftBehindOf(view) };
+  return { order, leftBehind: discardedRangeOf(view) };
 }
 
 /** S15: a rebuild request names everything that it discards, as in `e2d recover`. */
@@ -92,7 +92,7 @@ function rebuildTerms({
   mode,
   report,
   latest,
-}: Found): Pick<RestoreOrder, 'successor' | 'ownRevision'> {
+}: Found): Pick<OperatorRestoreRequest, 'successor' | 'ownRevision'> {
   if (mode !== 'rebuild') return {};
   const isSuperseded = latest !== null && latest !== report.cluster.lineage;
   return { ...shownOfDamaged(report), ...(isSuperseded && { successor: latest }) };
@@ -102,9 +102,9 @@ function rebuildTerms({
  * Checks whether the operator must confirm discarding a lineage: for a rollback, or if an
  * unreachable machine may still have data (S2), whatever the node is waiting for.
  */
-function givesUp({ mode, report, entry }: Found): boolean {
+function needsLineageConfirmation({ mode, report, entry }: Found): boolean {
   const isAsked = mode !== 'approve' || ['S2', 'S29'].includes(report.waitingFor?.rule ?? '');
-  return isAsked || votersAway(report, entry).length > 0;
+  return isAsked || unreachableVoters(report, entry).length > 0;
 }
 
 /** Queries the node first, because the backup store is not needed if the node cannot restore. */
@@ -133,7 +133,7 @@ export async function findInBackup(
   const { lineage } = report.cluster;
   const seeker = seekerFor(lineage, backup);
   const plan = await requirePlan(backup, { request: requestOf(invocation, backup), seeker });
-  tellProblems(plan.warnings, invocation);
+  printWarnings(plan.warnings, invocation);
   if (mode !== 'goBack') await warnOfLaterChanges(plan, backup, invocation);
   const { entry } = plan;
   const { listing } = backup;

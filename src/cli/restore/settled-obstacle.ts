@@ -10,7 +10,7 @@ const askEveryMs = 250;
  * Returns why the node would refuse a request, or null. A cluster serves before gossip shows that
  * all its nodes run, so such a refusal is final only after a while, or if a node is down.
  */
-export async function settledObstacle(
+export async function settledRestoreBlocker(
   ask: () => Promise<string | null>,
   { peers, cluster }: StatusReport,
   { tell, signal }: { readonly tell: (text: string) => void; readonly signal: AbortSignal },

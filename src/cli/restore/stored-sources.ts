@@ -15,7 +15,7 @@ import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { readBackup, seekerFor } from '../snapshot/past.ts';
-import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
+import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
 import { newestListed, shownPlan, warnOfLaterChanges } from './chosen-moment.ts';
 import { type LatestLineage, latestLineage } from './latest-lineage.ts';
 import { backupSource } from './preflight.ts';
@@ -36,7 +36,7 @@ export interface StoredSources {
   readonly sourceOf: (id: string) => RestoreSource;
 }
 
-export interface SoughtFor {
+export interface SourceSearch {
   /** The cluster as the node knows it. */
   readonly cluster: StatusReport['cluster'];
   /** The parent of the node's lineage. Absent if unknown. */
@@ -55,7 +55,7 @@ const storeTimeoutMs = 30_000;
  * surviving members are shown.
  */
 export async function storedSources(
-  sought: SoughtFor,
+  sought: SourceSearch,
   invocation: Invocation,
   session: Session,
   report?: StatusReport,
@@ -81,7 +81,7 @@ export async function storedSources(
 /** Shows the snapshot of `latest` with its changes, and plans what `--source` names. */
 export async function plannedSources(
   backup: BackupReader,
-  sought: SoughtFor,
+  sought: SourceSearch,
   invocation: Invocation,
 ): Promise<StoredSources> {
   const { lineage } = latestLineage(sought.cluster, backup.listing.entries);
@@ -91,7 +91,7 @@ export async function plannedSources(
   const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
   const best = nearest === undefined ? latest : await planOf(nameOfPoint(nearest));
   const refusal = latest.kind === 'refusal' && nearest ? errorOf(latest, asSource) : undefined;
-  if (refusal !== undefined) tellProblems([refusal.message], invocation);
+  if (refusal !== undefined) printWarnings([refusal.message], invocation);
   const { shown } = best.kind === 'plan' ? await shownPlan(best, backup) : { shown: null };
   const { listing } = backup;
   const { keyIds } = backup.requester(seeker);
@@ -117,7 +117,7 @@ export async function plannedSources(
     };
     return { ...sources, reached, find };
   }
-  tellProblems(plan.warnings, invocation);
+  printWarnings(plan.warnings, invocation);
   await warnOfLaterChanges(plan, backup, invocation);
   const { shown: chosen } = await shownPlan(plan, backup);
   const { find, sourceOf } = sourcesWith(plan, chosen);
@@ -126,7 +126,7 @@ export async function plannedSources(
 
 const asSource = { optionFor: (point: RestorePoint) => `--source ${nameOfPoint(point)}` };
 
-export function withoutStore(problem: string, { cluster }: SoughtFor): StoredSources {
+export function withoutStore(problem: string, { cluster }: SourceSearch): StoredSources {
   const find = (text: string) => {
     throw new E2dError(`Snapshot "${text}" cannot be looked up: ${problem}.`, {
       code: 'E2D_SNAPSHOT_UNKNOWN',
@@ -139,7 +139,7 @@ export function withoutStore(problem: string, { cluster }: SoughtFor): StoredSou
 
 export function sourcesOf(
   { entries, unknown }: Pick<Listing, 'entries' | 'unknown'>,
-  { cluster, parentLineage, etcdVersion, nowMs }: SoughtFor,
+  { cluster, parentLineage, etcdVersion, nowMs }: SourceSearch,
   keyIds: readonly string[],
 ): StoredSources {
   const latest = latestLineage(cluster, entries);

@@ -1,4 +1,4 @@
-import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { InspectedStep, InspectReport } from '../../../machines/inspect-report.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { leavesOf } from '../../../machines/state-path.ts';
@@ -6,7 +6,7 @@ import { stepsIn } from '../../backup/reports/restore-steps.ts';
 import { enteredStates } from '../inspect/blocks.ts';
 
 export interface Watched {
-  readonly kind: RestoreOrder['kind'];
+  readonly kind: OperatorRestoreRequest['kind'];
   /** The cluster's lineage before the restore, or null if unknown. */
   readonly lineage: string | null;
   /** The number of the last step before the request. */
@@ -28,7 +28,7 @@ export type Verdict =
   | { readonly kind: 'blocked'; readonly sentence: string; readonly command: string }
   | { readonly kind: 'failed'; readonly sentence: string };
 
-export interface WatchNews {
+export interface RestoreWatchUpdate {
   readonly lines: readonly string[];
   readonly verdict: Verdict;
 }
@@ -64,7 +64,7 @@ export class RestoreWatch {
     this.#wait = watched.wait ?? null;
   }
 
-  get kind(): RestoreOrder['kind'] {
+  get kind(): OperatorRestoreRequest['kind'] {
     return this.#watched.kind;
   }
 
@@ -73,7 +73,7 @@ export class RestoreWatch {
     return this.#seq;
   }
 
-  note(report: InspectReport): WatchNews {
+  note(report: InspectReport): RestoreWatchUpdate {
     this.#noteProcess(report);
     this.#clusterId ??= report.cluster.id;
     const news = report.recent.filter(({ seq }) => seq > this.#seq);

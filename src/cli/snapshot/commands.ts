@@ -1,7 +1,15 @@
 import { directory, file, integer, matching, text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Argument, Command } from '../command.ts';
-import { json, ownEtcd, pick, readingKeys, store, tls, whichNode } from '../common-flags.ts';
+import {
+  json,
+  nodeSelectionFlags,
+  ownEtcd,
+  pick,
+  readingKeys,
+  store,
+  tls,
+} from '../common-flags.ts';
 import { moment, momentFlags, time } from './moment-flags.ts';
 
 const retention = pick(
@@ -57,7 +65,7 @@ export const snapshotCommands: readonly Command[] = [
       ...readingKeys,
       ...retention,
       ...ownEtcd,
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     examples: [
@@ -79,7 +87,7 @@ export const snapshotCommands: readonly Command[] = [
       }),
       ...store,
       ...readingKeys,
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     examples: [
@@ -94,7 +102,7 @@ export const snapshotCommands: readonly Command[] = [
       ...store,
       ...readingKeys,
       ...pick('etcd-bin-dir', 'etcd-cache-dir', 'etcd-version'),
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     argument: id,
@@ -114,7 +122,7 @@ export const snapshotCommands: readonly Command[] = [
       ...store,
       ...readingKeys,
       ...etcdBinaries,
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     argument: { ...id, optional: true },
@@ -140,7 +148,7 @@ export const snapshotCommands: readonly Command[] = [
       lineage,
       ...store,
       ...readingKeys,
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     examples: [
@@ -154,7 +162,7 @@ export const snapshotCommands: readonly Command[] = [
   {
     words: ['snapshot', 'diff'],
     summary: 'tell which keys differ between two moments, from the store alone',
-    flags: { lineage, ...store, ...readingKeys, ...whichNode, json },
+    flags: { lineage, ...store, ...readingKeys, ...nodeSelectionFlags, json },
     argument: { name: 'MOMENT MOMENT', count: 2 },
     examples: [
       { does: 'Between two revisions', line: 'e2d snapshot diff 120345 120400' },
@@ -180,7 +188,7 @@ export const snapshotCommands: readonly Command[] = [
       ...store,
       ...readingKeys,
       ...ownEtcd,
-      ...whichNode,
+      ...nodeSelectionFlags,
     },
     argument: { name: 'KEY' },
     examples: [
@@ -208,7 +216,7 @@ export const snapshotCommands: readonly Command[] = [
       ...store,
       ...readingKeys,
       ...etcdBinaries,
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     argument: { ...id, optional: true },
@@ -221,7 +229,7 @@ export const snapshotCommands: readonly Command[] = [
   {
     words: ['snapshot', 'check-store'],
     summary: 'test whether the backup store supports what e2d relies on',
-    flags: { ...store, ...whichNode, json },
+    flags: { ...store, ...nodeSelectionFlags, json },
     examples: [
       {
         does: 'Test a bucket before you use it',
@@ -246,7 +254,7 @@ export const snapshotCommands: readonly Command[] = [
       ...store,
       ...retention,
       ...ownEtcd,
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     examples: [{ does: 'Why does each stay or go?', line: 'e2d snapshot prune --dry-run' }],
@@ -262,7 +270,7 @@ export const snapshotCommands: readonly Command[] = [
       }),
       yes,
       ...store,
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     argument: { ...id, many: true },
@@ -303,7 +311,7 @@ export const snapshotCommands: readonly Command[] = [
       ...store,
       ...readingKeys,
       ...etcdBinaries,
-      ...whichNode,
+      ...nodeSelectionFlags,
       json,
     },
     argument: { name: 'ID|FILE', isFile: true, optional: true },

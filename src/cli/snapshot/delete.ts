@@ -6,11 +6,11 @@ import { lineageFolder } from '../../backup/chain/stored-chain.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { Invocation } from '../command.ts';
-import { sizeInWords } from '../output/amounts.ts';
-import { callWith } from '../output/command-line.ts';
+import { formatSize } from '../output/amounts.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { helpOf, isOn } from '../own-flags.ts';
-import { inStore, tellProblems } from './session.ts';
+import { inStore, printWarnings } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   if (invocation.args.includes('latest')) {
@@ -20,16 +20,16 @@ export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async ({ snapshots: { catalogue }, signal }) => {
     const { terminal, args } = invocation;
     const { entries, problems } = await catalogue.list({ signal });
-    tellProblems(problems, invocation);
+    printWarnings(problems, invocation);
     const wanted = [...new Set(args.map((id) => findEntry(entries, id)))];
     const nowMs = systemClock.wallTime().getTime();
-    const forced = callWith('--force', invocation);
+    const forced = commandLineWith('--force', invocation);
     checkDeletion({ entries, wanted, nowMs, force: isOn('force', invocation), forced });
     const { place } = catalogue.store.objects;
     if (!isOn('yes', invocation)) {
-      const lines = wanted.map(({ id, storedBytes }) => `  ${id}  ${sizeInWords(storedBytes)}\n`);
+      const lines = wanted.map(({ id, storedBytes }) => `  ${id}  ${formatSize(storedBytes)}\n`);
       terminal.err(`To be removed from ${place}, for good:\n${lines.join('')}`);
-      const command = callWith('--yes', invocation);
+      const command = commandLineWith('--yes', invocation);
       await confirm({
         sentence: 'This cannot be undone.',
         word: 'delete',

@@ -10,7 +10,7 @@ import type { Invocation } from '../command.ts';
 import { helpOf, isOn } from '../own-flags.ts';
 import { moment } from './moment-flags.ts';
 import { momentGiven } from './moment-of.ts';
-import { inPast, type Past, queryFor } from './past.ts';
+import { type Past, queryFor, withBackupHistory } from './past.ts';
 
 /** Whether a key existed at the first point in time, and at the second. */
 interface Fate {
@@ -29,7 +29,7 @@ interface Point {
 
 /** Shows which keys differ between two points in time, using only the backup store. */
 export async function run(invocation: Invocation): Promise<number> {
-  return inPast(invocation, async (past) => {
+  return withBackupHistory(invocation, async (past) => {
     const points: Point[] = [];
     for (const text of invocation.args) {
       points.push(await pointAt(momentArgument(text, invocation), past));

@@ -13,19 +13,19 @@ import { harmless } from '../../errors/shown.ts';
 import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
-import { sizeInWords } from '../output/amounts.ts';
+import { formatSize } from '../output/amounts.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import type { GivenTime } from './moment-flags.ts';
 import { momentGiven } from './moment-of.ts';
-import { inPast, type Past, queryFor } from './past.ts';
-import { tellProblems } from './session.ts';
+import { type Past, queryFor, withBackupHistory } from './past.ts';
+import { printWarnings } from './session.ts';
 
 /** Recovers one key from the backup store. Contacts the cluster only to write it, with `--put`. */
 export async function run(invocation: Invocation): Promise<number> {
   const name = invocation.argument ?? '';
   const given = ownFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
   const output = ownFlag('output', invocation) as string | undefined;
-  return inPast(invocation, async (session) => {
+  return withBackupHistory(invocation, async (session) => {
     const at = given === undefined ? null : momentGiven(given);
     const key = Buffer.from(name);
     const value = await (at === null
@@ -36,9 +36,7 @@ export async function run(invocation: Invocation): Promise<number> {
     if (output !== undefined) {
       const path = resolve(session.environment.cwd, output);
       await writeValue(path, value);
-      terminal.err(
-        `The value of ${harmless(name)} is in ${path} (${sizeInWords(value.length)}).\n`,
-      );
+      terminal.err(`The value of ${harmless(name)} is in ${path} (${formatSize(value.length)}).\n`);
     } else if (!isOn('put', invocation)) terminal.out(`${textIn(name, value)}\n`);
     if (isOn('put', invocation)) await putBack(name, value, { ...session, invocation });
     return 0;
@@ -54,7 +52,7 @@ function valueAt(
   past: Asking,
 ): Promise<Buffer | null> {
   return followPlan(past.backup, queryFor(at, past, '--at'), async (plan) => {
-    tellProblems(plan.warnings, past.invocation);
+    printWarnings(plan.warnings, past.invocation);
     let value: Buffer | null | undefined;
     for await (const { events } of past.backup.changes(plan.legs)) {
       for (const event of events.filter((one) => key.equals(one.key))) {
@@ -87,7 +85,7 @@ async function lastValue(key: Buffer, past: Asking): Promise<Buffer | null> {
       const doubt = `The key may have had a later value: the changes of ${revisions(gap.from, gap.to)} are not stored.`;
       const remedy = 'Choose the point yourself with --at.';
       if (isOn('put', invocation)) throw new E2dError(doubt, { code: 'E2D_CHAIN_BROKEN', remedy });
-      tellProblems([doubt], invocation);
+      printWarnings([doubt], invocation);
     }
     const note = `This value is from lineage ${history.lineage}, before the cluster was restored or rolled back.\n`;
     if (place > 0) invocation.terminal.err(note);

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { parseMomentName } from '../../../machines/backup/snapshot-id.ts';
+import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
 import { PassingBytes } from '../../backup/formats/passing-bytes.ts';
 import { contentBytesOf, requireSpaceForFile } from '../../backup/restore/disk-room.ts';
@@ -16,13 +16,13 @@ import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
-import { sizeInWords } from '../output/amounts.ts';
+import { formatSize } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { isOn, ownFlag, usageError } from '../own-flags.ts';
 import { requestOf, warnOfLaterChanges } from '../restore/chosen-moment.ts';
 import { momentOf } from './moment-of.ts';
 import { lineageHere, readBackup, seekerFor } from './past.ts';
-import { inStore, type StoreSession, tellProblems } from './session.ts';
+import { inStore, printWarnings, type StoreSession } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const output = ownFlag('output', invocation) as string | undefined;
@@ -54,7 +54,7 @@ export async function run(invocation: Invocation): Promise<number> {
     }
     terminal.out(
       `Snapshot ${id} is in ${path}\n` +
-        `  ${sizeInWords(written.sizeBytes)}, SHA-256 ${written.sha256}\n` +
+        `  ${formatSize(written.sizeBytes)}, SHA-256 ${written.sha256}\n` +
         nextStep(path, written),
     );
     return 0;
@@ -95,7 +95,7 @@ async function getStored({
   requestFor,
 }: Getting): Promise<Written> {
   const name = invocation.argument ?? '';
-  if (momentOf(invocation) !== null || parseMomentName(name).revision !== null) {
+  if (momentOf(invocation) !== null || parseRestorePointName(name).revision !== null) {
     throw usageError(
       '--as-stored fetches a snapshot alone, so it takes no time or revision.',
       invocation,
@@ -124,7 +124,7 @@ async function getPlanned({
     const request = requestFor(plan.entry);
     await requireSpaceForFile(request.to, contentBytesOf(plan.entry));
     const id = nameOfPlan(plan);
-    tellProblems(plan.warnings, invocation);
+    printWarnings(plan.warnings, invocation);
     await warnOfLaterChanges(plan, backup, invocation);
     if (id === plan.entry.id) {
       const fetched = await fetchSnapshot(plan.entry, snapshots, request);
@@ -147,7 +147,7 @@ async function getPlanned({
     try {
       const to = join(workDir, 'content');
       const made = await fetchPlan(plan, { ...request, to, snapshots, backup, binaries, workDir });
-      tellProblems(made.warnings, invocation);
+      printWarnings(made.warnings, invocation);
       const passing = new PassingBytes();
       for await (const _chunk of passing.of(createReadStream(to))) request.signal.throwIfAborted();
       await rename(to, request.to);

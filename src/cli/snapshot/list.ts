@@ -3,7 +3,7 @@ import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { listRanges } from './ranges.ts';
 import { renderSnapshots } from './render-list.ts';
-import { inStore, tellProblems } from './session.ts';
+import { inStore, printWarnings } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async (session) => {
@@ -22,7 +22,7 @@ export async function run(invocation: Invocation): Promise<number> {
       return 0;
     }
     terminal.out(renderSnapshots(listing, { place, nowMs: systemClock.wallTime().getTime() }));
-    tellProblems(listing.problems, invocation);
+    printWarnings(listing.problems, invocation);
     return 0;
   });
 }

@@ -7,11 +7,11 @@ import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { errorOf } from '../../backup/snapshots/follow-plan.ts';
 import { harmless } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
-import { sizeInWords } from '../output/amounts.ts';
+import { formatSize } from '../output/amounts.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { timeOf } from './moment-of.ts';
-import { inPast, type Past } from './past.ts';
-import { spanInWords } from './render-changes.ts';
+import { type Past, withBackupHistory } from './past.ts';
+import { formatSeenSpan } from './render-changes.ts';
 
 /** Shows which keys changed when. Uses only the backup store, so the cluster may be gone. */
 export async function run(invocation: Invocation): Promise<number> {
@@ -19,7 +19,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const timeMs = timeOf('since', invocation);
   const isJson = isOn('json', invocation);
   const render = isJson ? asJson : asLines;
-  return inPast(invocation, async (past) => {
+  return withBackupHistory(invocation, async (past) => {
     const since =
       timeMs === null ? ({ kind: 'latest' } as const) : ({ kind: 'time', timeMs } as const);
     let isEmpty = true;
@@ -68,11 +68,11 @@ async function* stepsSince(since: Moment, past: Past, { terminal }: Invocation) 
 }
 
 function asLines({ revision, seen, events }: StoredRevision): string {
-  const when = spanInWords(seen);
+  const when = formatSeenSpan(seen);
   return events
     .map((event) => {
       const key = harmless(Buffer.from(event.key).toString());
-      const size = event.kind === 'put' ? `  ${sizeInWords(event.value.length)}` : '';
+      const size = event.kind === 'put' ? `  ${formatSize(event.value.length)}` : '';
       return `${when}  ${revision}  ${event.kind.padEnd(6)}  ${key}${size}\n`;
     })
     .join('');

@@ -2,12 +2,12 @@ import type {
   BackupHealthReport,
   ChangesReport,
   LastSnapshotReport,
-  ProofReport,
+  RestoreTestReport,
   RetentionReport,
   SnapshotReport,
   StatusReport,
 } from '../../../machines/status-report.ts';
-import { ageInWords, sizeInWords } from '../output/amounts.ts';
+import { formatAge, formatSize } from '../output/amounts.ts';
 
 type Told = Pick<StatusReport, 'quorum' | 'snapshots'>;
 
@@ -31,12 +31,12 @@ export function backupSentence({ snapshots }: Pick<Told, 'snapshots'>): string |
 function healthInWords(health: BackupHealthReport): string {
   const { behindMs, limitMs, restorableRevision: revision, checkedAgoMs } = health;
   if (behindMs === null) return 'not known yet';
-  const checked = checkedAgoMs < 1_000 ? '' : `, checked ${ageInWords(checkedAgoMs)} ago`;
+  const checked = checkedAgoMs < 1_000 ? '' : `, checked ${formatAge(checkedAgoMs)} ago`;
   if (revision !== null && behindMs === 0) return `up to date (revision ${revision}${checked})`;
   const reach =
     revision === null ? 'nothing is restorable' : `restorable up to revision ${revision}`;
   const verdict = behindMs > limitMs ? 'UNHEALTHY, ' : '';
-  return `${verdict}${ageInWords(behindMs)} behind (${reach}, limit ${ageInWords(limitMs)}${checked})`;
+  return `${verdict}${formatAge(behindMs)} behind (${reach}, limit ${formatAge(limitMs)}${checked})`;
 }
 
 /**
@@ -48,16 +48,19 @@ export function snapshotSentences({ quorum, snapshots }: Told): readonly string[
   if (state === 'idle') {
     const isLost = quorum.state === 'lost' && quorum.witnesses.length === 0;
     const taking = isLost ? 'none are taken without quorum' : 'are taken by the node that leads';
-    return [[taking, ...newestInWords(snapshots)].join('; '), ...provenInWords(provenAgeMs)];
+    return [
+      [taking, ...newestInWords(snapshots)].join('; '),
+      ...describeNewestVerified(provenAgeMs),
+    ];
   }
   return [
     `${state}; ${last === null ? 'none was taken by this node yet' : lastInWords(last)}`,
     ...(failures === 0 ? [] : [`failed ${failures} in a row: ${withoutStop(fault ?? 'unknown')}`]),
     ...(proof === null
-      ? provenInWords(provenAgeMs ?? null)
+      ? describeNewestVerified(provenAgeMs ?? null)
       : [
           proofInWords(proof, snapshots),
-          ...(proof.outcome === 'proven' ? [] : provenInWords(provenAgeMs)),
+          ...(proof.outcome === 'proven' ? [] : describeNewestVerified(provenAgeMs)),
         ]),
     ...(retention === null ? [] : [retentionInWords(retention)]),
     ...changesInWords(snapshots.changes),
@@ -68,7 +71,7 @@ function changesInWords(changes: ChangesReport | undefined): readonly string[] {
   if (changes === undefined) return [];
   const { ended, reachableFrom, monthly } = changes;
   if (ended !== null) return [`the change log restarts from a new snapshot: ${ended}`];
-  const cost = `${monthly.requests.toLocaleString('en')} requests and ${sizeInWords(monthly.bytes)}`;
+  const cost = `${monthly.requests.toLocaleString('en')} requests and ${formatSize(monthly.bytes)}`;
   return [
     ...(reachableFrom === null ? [] : [`earliest restore point of this lineage: ${reachableFrom}`]),
     `continuous backup needs ${cost} a month at the rate of the last hour`,
@@ -82,28 +85,28 @@ function newestInWords(snapshots: SnapshotReport): readonly string[] {
   const { newestAgeMs, storedRevision, storeReadMs = 0 } = snapshots;
   if (newestAgeMs === undefined) return [];
   const isOld = storeReadMs >= readAgainMs;
-  const read = isOld ? `, as the store was ${ageInWords(storeReadMs)} ago` : '';
+  const read = isOld ? `, as the store was ${formatAge(storeReadMs)} ago` : '';
   if (newestAgeMs === null) return [`the store has none yet${read}`];
   const changes = storedRevision === undefined ? '' : `, and changes up to ${storedRevision}`;
   // A newer snapshot may have been taken since the backup store was read.
-  const age = `${isOld ? '' : 'at most '}${ageInWords(newestAgeMs)}`;
+  const age = `${isOld ? '' : 'at most '}${formatAge(newestAgeMs)}`;
   return [`the newest was taken ${age} ago${changes}${read}`];
 }
 
-function provenInWords(ageMs: number | null | undefined): readonly string[] {
+function describeNewestVerified(ageMs: number | null | undefined): readonly string[] {
   if (ageMs === undefined) return [];
   return ageMs === null
     ? ['none is known to be proven yet']
-    : [`the newest proven one was taken ${ageInWords(ageMs)} ago`];
+    : [`the newest proven one was taken ${formatAge(ageMs)} ago`];
 }
 
 function lastInWords({ id, revision, storedBytes, ageMs }: LastSnapshotReport): string {
-  const facts = `revision ${revision}, ${sizeInWords(storedBytes)}, ${ageInWords(ageMs)} ago`;
+  const facts = `revision ${revision}, ${formatSize(storedBytes)}, ${formatAge(ageMs)} ago`;
   return `the last is ${id} (${facts})`;
 }
 
 function proofInWords(
-  { snapshotId, outcome, sentence, ageMs, rtoSeconds }: ProofReport,
+  { snapshotId, outcome, sentence, ageMs, rtoSeconds }: RestoreTestReport,
   { proofOverdue }: SnapshotReport,
 ): string {
   const came = {
@@ -113,13 +116,13 @@ function proofInWords(
   }[outcome];
   const rto = rtoSeconds === null ? '' : `; a restore takes ${rtoSeconds.toFixed(1)} s`;
   const overdue = proofOverdue ? '; the next proof is overdue' : '';
-  return `${snapshotId} ${came} ${ageInWords(ageMs)} ago: ${withoutStop(sentence)}${rto}${overdue}`;
+  return `${snapshotId} ${came} ${formatAge(ageMs)} ago: ${withoutStop(sentence)}${rto}${overdue}`;
 }
 
 function retentionInWords({ kept, removed, refusal, ageMs }: RetentionReport): string {
   return refusal === null
-    ? `retention kept ${kept} and removed ${removed}, ${ageInWords(ageMs)} ago`
-    : `retention refused to remove any, ${ageInWords(ageMs)} ago: ${withoutStop(refusal)}`;
+    ? `retention kept ${kept} and removed ${removed}, ${formatAge(ageMs)} ago`
+    : `retention refused to remove any, ${formatAge(ageMs)} ago: ${withoutStop(refusal)}`;
 }
 
 function withoutStop(sentence: string): string {

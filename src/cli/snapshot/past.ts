@@ -8,11 +8,11 @@ import { anyEtcd, BackupReader, type Seeker } from '../../backup/snapshots/backu
 import type { Query } from '../../backup/snapshots/follow-plan.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { askHere } from '../client/ask-reports.ts';
+import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { inStore, type StoreSession, tellProblems } from './session.ts';
+import { inStore, printWarnings, type StoreSession } from './session.ts';
 
 /** Lists the backup store for the planner, and warns about anything that the listing skipped. */
 export async function readBackup(
@@ -20,7 +20,7 @@ export async function readBackup(
   invocation: Pick<Invocation, 'terminal'>,
 ): Promise<BackupReader> {
   const backup = await BackupReader.open(snapshots, { signal });
-  tellProblems(backup.listing.problems, invocation);
+  printWarnings(backup.listing.problems, invocation);
   return backup;
 }
 
@@ -42,7 +42,7 @@ export interface Past extends StoreSession {
  * Like `inStore`, for the cluster that `--lineage` names or else the local one. Throws
  * `E2D_SNAPSHOT_UNKNOWN` if that is ambiguous.
  */
-export async function inPast(
+export async function withBackupHistory(
   invocation: Invocation,
   work: (past: Past) => Promise<number>,
 ): Promise<number> {
@@ -72,7 +72,7 @@ export function queryFor(request: Moment & { from?: string }, past: Past, prefix
  */
 export async function lineageHere({ values, environment }: Session): Promise<string | null> {
   const { stateDir } = resolvePaths(values, environment);
-  const report = await askHere(stateDir).catch((problem) => {
+  const report = await askLocalStatus(stateDir).catch((problem) => {
     if (problem instanceof E2dError && problem.code === 'E2D_CONTROL_DENIED') return null;
     throw problem;
   });

@@ -4,15 +4,15 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
-import { callWith } from '../output/command-line.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { table } from '../output/table.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { inStore, tellProblems } from './session.ts';
+import { inStore, printWarnings } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async ({ snapshots: { catalogue, config }, ...session }) => {
-    const lineage = await lineageMeant(invocation, session);
+    const lineage = await selectedLineage(invocation, session);
     const dryRun = isOn('dry-run', invocation);
     // If the backup store comes from the local e2d, prune with the nodes' retention policy.
     const isTold = session.values['snapshot-backup-url'] === undefined;
@@ -31,15 +31,15 @@ export async function run(invocation: Invocation): Promise<number> {
     if (isOn('json', invocation)) {
       terminal.out(`${JSON.stringify({ place, lineage, dryRun, ...report }, null, 2)}\n`);
     } else {
-      const forced = callWith('--force', invocation);
+      const forced = commandLineWith('--force', invocation);
       terminal.out(render(report, { place, lineage, dryRun, forced }));
-      tellProblems(report.problems, invocation);
+      printWarnings(report.problems, invocation);
     }
     return report.failed.length > 0 || report.plan.refusal !== null ? 1 : 0;
   });
 }
 
-async function lineageMeant(invocation: Invocation, session: Session): Promise<string> {
+async function selectedLineage(invocation: Invocation, session: Session): Promise<string> {
   const named = ownFlag('lineage', invocation) as string | undefined;
   if (named !== undefined) return named;
   return withOwnEtcd(invocation, session, async (etcd) => {

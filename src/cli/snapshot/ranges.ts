@@ -1,13 +1,13 @@
-import { livedBy } from '../../../machines/backup/lived.ts';
+import { historiesOfLineage } from '../../../machines/backup/lived.ts';
 import { rangesOf } from '../../../machines/backup/planner/ranges.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { histories, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
-import { harmlessLines } from '../../errors/shown.ts';
+import { sanitizeLines } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
 import { readBackup, seekerFor } from './past.ts';
-import { type StoreSession, tellProblems } from './session.ts';
+import { printWarnings, type StoreSession } from './session.ts';
 
 /** Prints the ranges that can be restored with the given keys, the latest first. */
 export async function listRanges(session: StoreSession, invocation: Invocation): Promise<number> {
@@ -17,7 +17,9 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
   for (const lineage of lineages) await backup.listLogs(lineage);
   const requester = backup.requester(seekerFor(null, backup));
   const ranges = lineages
-    .flatMap((lineage) => livedBy(entries, lineage).filter((one) => one.lineage === lineage))
+    .flatMap((lineage) =>
+      historiesOfLineage(entries, lineage).filter((one) => one.lineage === lineage),
+    )
     .flatMap((history) => rangesOf(history, backup.contents, requester))
     .sort((a, b) => b.fromMs - a.fromMs)
     .map(({ fromMs, toMs, ...range }) => ({
@@ -32,7 +34,7 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
         ? [`The changes after snapshot ${id} failed a restore test: ${proof.withoutChanges}`]
         : [],
     );
-  tellProblems(failures, invocation);
+  printWarnings(failures, invocation);
   const { terminal } = invocation;
   if (isOn('json', invocation)) {
     const { place } = session.snapshots.catalogue.store.objects;
@@ -53,6 +55,6 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
             : 'No range can be restored. If the backups are encrypted, pass their key.',
         ]
       : table(['FROM', 'TO', 'REVISIONS', 'LINEAGE'], rows, []);
-  terminal.out(harmlessLines(`${lines.join('\n')}\n`));
+  terminal.out(sanitizeLines(`${lines.join('\n')}\n`));
   return 0;
 }

@@ -1,9 +1,9 @@
-import { outcomeTold } from '../../../machines/backup/defects.ts';
+import { reportedTestOutcome } from '../../../machines/backup/defects.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import type { ProofRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
-import { harmlessLines } from '../../errors/shown.ts';
-import { ageInWords, sizeInWords } from '../output/amounts.ts';
+import { sanitizeLines } from '../../errors/shown.ts';
+import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 
 const header = [
@@ -43,13 +43,13 @@ export function renderSnapshots(
     const counted = unfinished.length === 1 ? 'One upload is' : `${unfinished.length} uploads are`;
     lines.push('', `${counted} not finished: ${unfinished.map(({ id }) => id).join(', ')}.`);
   }
-  return harmlessLines(`${lines.join('\n')}\n`);
+  return sanitizeLines(`${lines.join('\n')}\n`);
 }
 
 function row(entry: SnapshotEntry, nowMs: number): readonly string[] {
   const { id, takenAt, storedBytes } = entry;
-  const common = [id, takenAt, ageInWords(nowMs - Date.parse(takenAt))];
-  const size = sizeInWords(storedBytes);
+  const common = [id, takenAt, formatAge(nowMs - Date.parse(takenAt))];
+  const size = formatSize(storedBytes);
   if (entry.kind === 'e2d') {
     const { revision, lineage, etcdVersion, encryptionKeyId, trigger } = entry.record;
     const proven = proofInWords(entry.proof, nowMs);
@@ -61,10 +61,10 @@ function row(entry: SnapshotEntry, nowMs: number): readonly string[] {
   return [...common, '?', size, '?', etcd, '-', '?', `(${origin})`];
 }
 
-function proofInWords(proof: ProofRecord | null, nowMs: number): string {
+function proofInWords(proof: RestoreTestRecord | null, nowMs: number): string {
   if (proof === null) return '-';
-  const age = `${ageInWords(nowMs - Date.parse(proof.provenAt))} ago`;
+  const age = `${formatAge(nowMs - Date.parse(proof.provenAt))} ago`;
   return { proven: age, inconclusive: `not compared ${age}`, failed: `FAILED ${age}` }[
-    outcomeTold(proof)
+    reportedTestOutcome(proof)
   ];
 }

@@ -1,8 +1,11 @@
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type {
+  RestoreTestRecord,
+  SnapshotRecord,
+} from '../../../machines/backup/snapshot-record.ts';
 import { largest } from '../../../machines/largest.ts';
-import { proofTold } from '../../backup/snapshots/proof-status.ts';
-import { ageInWords, sizeInWords } from '../output/amounts.ts';
+import { reportedRestoreTest } from '../../backup/snapshots/proof-status.ts';
+import { formatAge, formatSize } from '../output/amounts.ts';
 
 export interface SnapshotView {
   readonly place: string;
@@ -17,7 +20,7 @@ export type Row = readonly [name: string, value: string];
 /** Renders everything known about one snapshot, one fact per line. */
 export function renderSnapshot(entry: SnapshotEntry, view: SnapshotView): string {
   const { id, takenAt, storedBytes } = entry;
-  const age = ageInWords(view.nowMs - Date.parse(takenAt));
+  const age = formatAge(view.nowMs - Date.parse(takenAt));
   const rows: Row[] = [
     ['id', id],
     ['store', view.place],
@@ -67,7 +70,7 @@ function ownRows(record: SnapshotRecord): Row[] {
         `${name} (${id}${learner ? ', learner' : ''}) ${peerUrls.join(' ')}`,
       ],
     ),
-    ['content', `${content.sizeBytes} bytes (${sizeInWords(content.sizeBytes)})`],
+    ['content', `${content.sizeBytes} bytes (${formatSize(content.sizeBytes)})`],
     ['', `SHA-256 ${content.sha256}`],
     ['stored', `${stored.sizeBytes} bytes, ${compression === 'gzip' ? 'gzip' : 'plain'}, ${key}`],
     ['', `SHA-256 ${stored.sha256}`],
@@ -95,11 +98,11 @@ function foreignRows(entry: Exclude<SnapshotEntry, { kind: 'e2d' }>): Row[] {
     : [['origin', 'the first e2d: its one object, which is read and never written']];
 }
 
-function proofInWords(proof: ProofRecord | null, nowMs: number): string {
+function proofInWords(proof: RestoreTestRecord | null, nowMs: number): string {
   if (proof === null) return 'none yet; it was read back when it was taken';
   const { etcdVersion } = proof;
-  const { outcome, provenAt, sentence, rtoMs } = proofTold('', proof);
+  const { outcome, provenAt, sentence, rtoMs } = reportedRestoreTest('', proof);
   const took = rtoMs === null ? '' : ` in ${(rtoMs / 1000).toFixed(1)} s`;
-  const age = ageInWords(nowMs - Date.parse(provenAt));
+  const age = formatAge(nowMs - Date.parse(provenAt));
   return `${outcome} ${age} ago (${provenAt}) with etcd ${etcdVersion}${took}: ${sentence}`;
 }

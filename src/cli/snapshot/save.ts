@@ -1,11 +1,11 @@
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { pastOf } from '../../../machines/backup/past.ts';
+import { storedLineageState } from '../../../machines/backup/past.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotKey } from '../../backup/formats/snapshot-key.ts';
 import { requireSpaceForFile } from '../../backup/restore/disk-room.ts';
 import { sourceOf } from '../../backup/snapshots/source-of.ts';
-import { takeInto } from '../../backup/snapshots/take-into.ts';
+import { takeAndUploadSnapshot } from '../../backup/snapshots/take-into.ts';
 import { makeFileRoot } from '../../backup/store/file-root.ts';
 import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import { saveToFile } from '../../backup/taking/save-to-file.ts';
@@ -17,7 +17,7 @@ import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
-import { sizeInWords } from '../output/amounts.ts';
+import { formatSize } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
@@ -70,18 +70,18 @@ async function saveIntoStore(
   return withStore(named, invocation, async ({ snapshots }) => {
     const cluster = await readClusterRecord(etcd, { signal });
     if (cluster === null) throw noLineage(etcd);
-    if (to !== undefined) await makeFolderOf(to);
+    if (to !== undefined) await makeStoreDirectory(to);
     const { terminal } = invocation;
     const progress = byteProgress(terminal);
     const begunMs = systemClock.nowMs();
     const seen = await snapshots.catalogue.list({ signal });
-    const { newest } = pastOf(seen, cluster.lineage);
-    refuseInTheClear(newest, snapshots.encryptionKey);
+    const { newest } = storedLineageState(seen, cluster.lineage);
+    refuseUnencryptedSnapshot(newest, snapshots.encryptionKey);
     // If the backup store comes from the local e2d, keep the nodes' retention policy.
     const isTold = url === undefined && newest !== null;
     const retention = isTold ? newest.record.retention : snapshots.config.retention;
     const kept = { ...snapshots, config: { ...snapshots.config, retention } };
-    const record = await takeInto(kept, {
+    const record = await takeAndUploadSnapshot(kept, {
       seen,
       lineage: cluster.lineage,
       requiredSize: cluster.requiredSize,
@@ -100,7 +100,7 @@ async function saveIntoStore(
       return 0;
     }
     const { content, stored, revision, lineage } = record;
-    const sizes = `${sizeInWords(content.sizeBytes)}, ${sizeInWords(stored.sizeBytes)} as stored`;
+    const sizes = `${formatSize(content.sizeBytes)}, ${formatSize(stored.sizeBytes)} as stored`;
     terminal.out(
       `Snapshot ${record.id} is in ${place}\n` +
         `  revision ${revision} of lineage ${lineage}, ${sizes}, in ${seconds(tookMs)}\n`,
@@ -110,7 +110,7 @@ async function saveIntoStore(
 }
 
 /** S20: one unencrypted snapshot would expose what the others hide from readers of the store. */
-function refuseInTheClear(newest: E2dEntry | null, key: SnapshotKey | null): void {
+function refuseUnencryptedSnapshot(newest: E2dEntry | null, key: SnapshotKey | null): void {
   if (key !== null || !newest?.record.encryptionKeyId) return;
   throw new E2dError(
     `The snapshots of this cluster are encrypted, such as ${newest.id}, and this one would not be.`,
@@ -127,7 +127,7 @@ function refuseInTheClear(newest: E2dEntry | null, key: SnapshotKey | null): voi
  * Creates the directory of a file store. Do this only on explicit request, because a missing
  * directory may be an unmounted disk.
  */
-async function makeFolderOf(url: string): Promise<void> {
+async function makeStoreDirectory(url: string): Promise<void> {
   const location = parseStoreUrl(url);
   if (location.kind === 'file') await makeFileRoot(location.path);
 }
@@ -181,7 +181,7 @@ export async function saveIntoFile(
     const { revision, sizeBytes } = saved;
     terminal.out(
       `The snapshot is in ${path}\n` +
-        `  revision ${revision}, ${sizeInWords(sizeBytes)}, in ${seconds(tookMs)}\n`,
+        `  revision ${revision}, ${formatSize(sizeBytes)}, in ${seconds(tookMs)}\n`,
     );
   }
   return 0;

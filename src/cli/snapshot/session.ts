@@ -47,7 +47,7 @@ export async function withStore<T>(
 }
 
 /** Prints each non-fatal problem as a warning, such as an item that a listing skipped. */
-export function tellProblems(
+export function printWarnings(
   problems: readonly string[],
   { terminal }: Pick<Invocation, 'terminal'>,
 ): void {

@@ -13,17 +13,17 @@ import { findEtcd } from '../../etcd/binaries/find.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
-import { sizeInWords } from '../output/amounts.ts';
+import { formatSize } from '../output/amounts.ts';
 import { isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { renderSnapshot } from './render.ts';
-import { inStore, tellProblems } from './session.ts';
+import { inStore, printWarnings } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async ({ snapshots, ...session }) => {
     const { catalogue } = snapshots;
     const backup = await BackupReader.open(snapshots, session);
-    const seeker = await seekerHere(invocation, session);
+    const seeker = await localRestoreTarget(invocation, session);
     const entry = findEntry(backup.listing.entries, invocation.argument ?? '', seeker.lineage);
     const lineages = seeker.lineage === null ? [] : [seeker.lineage];
     const automatic = { lineages, etcdVersion: seeker.etcdVersion, mayFallBack: true };
@@ -40,7 +40,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const nowMs = systemClock.wallTime().getTime();
     const changes = await changesInWords(entry, backup);
     terminal.out(renderSnapshot(entry, { place, nowMs, chances, changes }));
-    tellProblems(listing.problems, invocation);
+    printWarnings(listing.problems, invocation);
     return 0;
   });
 }
@@ -54,11 +54,14 @@ async function changesInWords(entry: SnapshotEntry, backup: BackupReader): Promi
   const seenMs = segments.at(-1)?.seenMs ?? Date.parse(entry.takenAt);
   const reach = `any moment up to revision ${end.revision}, ${utcSeconds(seenMs)}`;
   const gap = last > end.revision ? `; then a GAP, with more changes up to revision ${last}` : '';
-  return `${reach} (${sizeInWords(storedBytes)})${gap}`;
+  return `${reach} (${formatSize(storedBytes)})${gap}`;
 }
 
 /** Returns the local node's lineage and etcd version, for which the restore is evaluated. */
-async function seekerHere(invocation: Invocation, { values, environment, signal }: Session) {
+async function localRestoreTarget(
+  invocation: Invocation,
+  { values, environment, signal }: Session,
+) {
   const { stateDir } = resolvePaths(values, environment);
   const identity = await readIdentity(stateDir);
   const { binaries } = await findEtcd(await etcdSearch(invocation, signal));

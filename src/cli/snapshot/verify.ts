@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
-import { proveEntry } from '../../backup/restore/prove-entry.ts';
+import { restoreTestEntry } from '../../backup/restore/prove-entry.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { verifyStored } from '../../backup/snapshots/fetch-stored.ts';
-import { proofTold } from '../../backup/snapshots/proof-status.ts';
+import { reportedRestoreTest } from '../../backup/snapshots/proof-status.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -41,7 +41,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const backup = await readBackup(session, invocation);
     const { entries, problems } = backup.listing;
     const wanted = all ? entries : await wantedOf(backup, invocation);
-    const work = isOn('restore', invocation) ? withProofs : withComparison;
+    const work = isOn('restore', invocation) ? withRestoreTests : withComparison;
     const verdicts = await work(invocation, session, (check) =>
       checkEach(wanted, check, invocation),
     );
@@ -121,7 +121,7 @@ async function withComparison(
 }
 
 /** Restore-tests snapshots in a scratch etcd, and records the result in the backup store. */
-async function withProofs(
+async function withRestoreTests(
   invocation: Invocation,
   { snapshots, signal, environment }: StoreSession,
   work: Work,
@@ -140,7 +140,10 @@ async function withProofs(
       const workDir = await mkdtemp(join(folder, 'work-'));
       try {
         const parts = { snapshots, workDir, clock: systemClock, binaries, signal, onProgress };
-        const { outcome, sentence, rtoMs } = proofTold(entry.id, await proveEntry(entry, parts));
+        const { outcome, sentence, rtoMs } = reportedRestoreTest(
+          entry.id,
+          await restoreTestEntry(entry, parts),
+        );
         const sound = outcome === 'inconclusive' ? null : outcome === 'proven';
         return { id: entry.id, sound, sentence, rtoMs };
       } catch (problem) {

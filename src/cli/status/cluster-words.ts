@@ -1,9 +1,9 @@
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { byWhom, howLong } from '../../../machines/membership/refuse-paused.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { healthOf, type Judged } from '../../node/reports/health.ts';
-import { ageInWords, countOf } from '../output/amounts.ts';
+import { countOf, formatAge } from '../output/amounts.ts';
 
 type Told = Pick<StatusReport, 'cluster' | 'etcd' | 'members' | 'pause' | 'peers' | 'quorum'>;
 
@@ -31,7 +31,7 @@ function orderInWords({ cluster: { wantedSize }, members }: Told): string {
 /** `, paused for another 1h59m by ann@db1 (moving racks)` */
 function pauseInWords({ pause }: Told): string {
   if (!pause) return '';
-  return `, paused${howLong(pause, ageInWords)} ${byWhom(pause)}`;
+  return `, paused${howLong(pause, formatAge)} ${byWhom(pause)}`;
 }
 
 /** Names the cluster, as in `cluster 8e9e05c52164694d`. A non-member names those that it sees. */
@@ -39,11 +39,11 @@ export function clusterInWords({ cluster, peers }: Told): string {
   if (cluster.id !== null) return `cluster ${cluster.id}`;
   const seen = peers.filter(runsWithQuorum).flatMap(({ clusterId }) => clusterId ?? []);
   const ids = [...new Set(seen)];
-  if (ids.length > 0) return `cluster ${inSeries(ids)} runs, and this node is not a member yet`;
+  if (ids.length > 0) return `cluster ${joinWithAnd(ids)} runs, and this node is not a member yet`;
   const withData = peers.filter(({ data, clusterId }) => data === 'readable' && clusterId !== null);
   return withData.length === 0
     ? `no cluster yet (of ${cluster.requiredSize})`
-    : `the cluster of ${inSeries(withData.map(({ name }) => name))} has no quorum, and this node has no data`;
+    : `the cluster of ${joinWithAnd(withData.map(({ name }) => name))} has no quorum, and this node has no data`;
 }
 
 /**
@@ -51,7 +51,7 @@ export function clusterInWords({ cluster, peers }: Told): string {
  */
 function statusInWords(report: Told & Judged): string {
   const silent = report.members.flatMap(({ name, peerUrl, silentMs }) =>
-    silentMs === null ? [] : [`${name || peerUrl} silent for ${ageInWords(silentMs)}`],
+    silentMs === null ? [] : [`${name || peerUrl} silent for ${formatAge(silentMs)}`],
   );
   const { verdict, count } = clusterHealth(report);
   return `${verdict} (${[count, ...silent].join('; ')})`;
@@ -100,9 +100,9 @@ function quorumStatus({ state, witnesses }: Told['quorum']): string | null {
 }
 
 /** Returns `held for 5m`, or the peers that report quorum if the local etcd cannot tell. */
-export function quorumInWords({ quorum: { state, sinceMs, witnesses } }: Told): string {
-  if (witnesses.length > 0) return `held, as ${inSeries(witnesses)} ${says(witnesses)}`;
-  return sinceMs === null ? state : `${state} for ${ageInWords(sinceMs)}`;
+export function describeQuorum({ quorum: { state, sinceMs, witnesses } }: Told): string {
+  if (witnesses.length > 0) return `held, as ${joinWithAnd(witnesses)} ${says(witnesses)}`;
+  return sinceMs === null ? state : `${state} for ${formatAge(sinceMs)}`;
 }
 
 function says({ length }: readonly string[]): string {

@@ -1,5 +1,5 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { ownFile, whereabouts } from '../../config/own-file.ts';
+import { nodeSelectorOptions, ownFile } from '../../config/own-file.ts';
 import { shellWord } from '../../errors/shown.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
@@ -12,22 +12,25 @@ type Caller = Pick<Invocation, 'commands' | 'flags'>;
  * Wraps a terminal so that suggested commands get the flags that reach the queried node.
  * Machine-readable output and usage errors are not changed.
  */
-export function leadingHere(terminal: Terminal, called: Omit<Invocation, 'terminal'>): Terminal {
+export function terminalWithNodeFlags(
+  terminal: Terminal,
+  called: Omit<Invocation, 'terminal'>,
+): Terminal {
   if (called.flags.problems.length > 0) return terminal;
   const usual = called.command.flags['format']?.default;
   const isForPeople = !isOn('json', called) && ownFlag('format', called) === usual;
   return {
     ...terminal,
-    out: (text) => terminal.out(isForPeople ? leadHere(text, called) : text),
-    err: (text) => terminal.err(leadHere(text, called)),
+    out: (text) => terminal.out(isForPeople ? addNodeFlags(text, called) : text),
+    err: (text) => terminal.err(addNodeFlags(text, called)),
   };
 }
 
 type Told = Pick<StatusReport, 'waitingFor' | 'next' | 'warnings'>;
 
-/** Applies `leadHere` to a report's messages before they are wrapped into lines. */
-export function reportLeadingHere<Report extends Told>(report: Report, called: Caller): Report {
-  const lead = (text: string) => leadHere(text, called);
+/** Applies `addNodeFlags` to a report's messages before they are wrapped into lines. */
+export function reportWithNodeFlags<Report extends Told>(report: Report, called: Caller): Report {
+  const lead = (text: string) => addNodeFlags(text, called);
   const { waitingFor, next, warnings } = report;
   const waits = waitingFor && {
     ...waitingFor,
@@ -51,9 +54,11 @@ const elsewhere = /^[^"]*" (there|on)\b/;
  * another machine gets only the cluster name, because directories may differ there. A named cluster
  * also has its own systemd unit.
  */
-export function leadHere(text: string, { commands, flags }: Caller): string {
+export function addNodeFlags(text: string, { commands, flags }: Caller): string {
   const isAfar = flags.given.some(({ option }) => option === 'endpoint');
-  const leading = isAfar ? [...whereabouts, ...Object.keys(remoteFlags)] : whereabouts;
+  const leading = isAfar
+    ? [...nodeSelectorOptions, ...Object.keys(remoteFlags)]
+    : nodeSelectorOptions;
   const given = new Map(
     flags.given
       .filter(({ option }) => leading.includes(option))
@@ -78,7 +83,7 @@ export function leadHere(text: string, { commands, flags }: Caller): string {
         ([option]) =>
           option in known &&
           // A command without `--endpoint` runs locally and uses the node's own certificates.
-          (whereabouts.includes(option) || 'endpoint' in known) &&
+          (nodeSelectorOptions.includes(option) || 'endpoint' in known) &&
           !present.includes(`--${option}`) &&
           (!isElsewhere || option === 'cluster-name'),
       );

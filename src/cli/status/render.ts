@@ -4,20 +4,20 @@ import { withoutRegions } from '../../../machines/state-path.ts';
 import type {
   CrashReport,
   PeerReport,
+  QuotaUsageReport,
   ReasonReport,
-  RoomReport,
   StatusReport,
   WaitReport,
 } from '../../../machines/status-report.ts';
-import { harmlessLines } from '../../errors/shown.ts';
+import { sanitizeLines } from '../../errors/shown.ts';
 import { verdictOf } from '../../node/reports/health.ts';
 import { pathText } from '../../node/reports/path-text.ts';
 import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
-import { ageInWords, sizeInWords } from '../output/amounts.ts';
+import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { snapshotLines } from '../snapshot/outlook.ts';
-import { headline, quorumInWords } from './cluster-words.ts';
+import { describeQuorum, headline } from './cluster-words.ts';
 
 /** Renders the status: a one-line verdict, then the reasons, the members and the next step. */
 export function renderStatus(report: StatusReport, screen = ownScreen()): string {
@@ -42,7 +42,7 @@ export function renderHealth(report: StatusReport, screen = ownScreen()): string
 }
 
 /** Returns the verdict and the next step in a single line. */
-export function inShort(report: StatusReport): string {
+export function oneLineStatus(report: StatusReport): string {
   const { waitingFor, next } = report;
   const [outlook] = waitingFor === null ? [`Next: ${next}`] : waitLines(waitingFor);
   return `${headline(report)}. ${outlook}`;
@@ -56,7 +56,7 @@ const healthColours = { well: '32', degraded: '33', down: '31' } as const;
 
 /** Sanitises text for a terminal, and colours its first line by the cluster's health. */
 function painted(text: string, report: StatusReport, { colour }: Pick<Screen, 'colour'>): string {
-  const [first = '', ...others] = harmlessLines(text).split('\n');
+  const [first = '', ...others] = sanitizeLines(text).split('\n');
   return [styled(first, healthColours[verdictOf(report)], colour), ...others].join('\n');
 }
 
@@ -82,13 +82,13 @@ function nodeLines(report: StatusReport): string[] {
   const isPast = quorum.state === 'lost' && node.state.startsWith('active.running');
   const leads = leader === null ? (isHeardOf ? '' : '; no leader is known') : `; ${leader} leads`;
   return [
-    `Node ${node.name || etcd.clientUrl}${place} is ${inWords(node.state)} for ${ageInWords(node.sinceMs)}${path}` +
+    `Node ${node.name || etcd.clientUrl}${place} is ${inWords(node.state)} for ${formatAge(node.sinceMs)}${path}` +
       ` (e2d ${node.version}, pid ${node.pid})`,
     ...(decision === null || isPast ? [] : [`  because: ${withRule(decision)}`]),
     `etcd${facts.join('')}`,
     ...crashLines(etcd.crashes),
-    ...(etcd.room === null ? [] : [roomInWords(etcd.room)]),
-    `Quorum is ${quorumInWords(report)}${leads}`,
+    ...(etcd.room === null ? [] : [describeDatabaseSize(etcd.room)]),
+    `Quorum is ${describeQuorum(report)}${leads}`,
   ];
 }
 
@@ -104,12 +104,12 @@ function etcdCondition({ etcd, members, quorum }: StatusReport): string {
 function crashLines(crashes: CrashReport | undefined): string[] {
   if (!crashes?.last || crashes.recent === 0) return [];
   const { total, last } = crashes;
-  return [`Last crash: ${ageInWords(last.ageMs)} ago (${total} since e2d started). ${last.reason}`];
+  return [`Last crash: ${formatAge(last.ageMs)} ago (${total} since e2d started). ${last.reason}`];
 }
 
 /** `Database: 25.0 MiB, of which 19.1 MiB are in use; it is full at 8.0 GiB` */
-function roomInWords({ sizeBytes, inUseBytes, quotaBytes }: RoomReport): string {
-  const [size, inUse, quota] = [sizeBytes, inUseBytes, quotaBytes].map(sizeInWords);
+function describeDatabaseSize({ sizeBytes, inUseBytes, quotaBytes }: QuotaUsageReport): string {
+  const [size, inUse, quota] = [sizeBytes, inUseBytes, quotaBytes].map(formatSize);
   return `Database: ${size}, of which ${inUse} are in use; it is full at ${quota}`;
 }
 
@@ -134,7 +134,7 @@ export function memberLines({
     ...(hasZones ? [member.zone ?? '-'] : []),
     known(member.lagEntries, String),
     known(member.revision, String),
-    known(member.dbSizeBytes, sizeInWords),
+    known(member.dbSizeBytes, formatSize),
     member.clientUrl ?? member.peerUrl,
   ]);
   const zone = hasZones ? ['ZONE'] : [];
@@ -142,7 +142,7 @@ export function memberLines({
   const spare = ['DB SIZE', 'REVISION', 'LAG', 'ADDRESS'];
   if (rows.length === 0) return [];
   const isOld = membersAgeMs !== null && membersAgeMs >= 10_000;
-  const age = isOld ? [`(as the members were ${ageInWords(membersAgeMs)} ago)`] : [];
+  const age = isOld ? [`(as the members were ${formatAge(membersAgeMs)} ago)`] : [];
   return [...table(header, rows, spare), ...age];
 }
 

@@ -9,7 +9,7 @@ import { renderVerdict } from './compare.ts';
 
 const betweenLooksMs = 1_000;
 /** Members learn of an election at different times, so a difference must persist. */
-const looksThatCount = 3;
+const checksBeforeSplit = 3;
 
 /**
  * Polls the cluster, and resolves to 1 once its members disagree on the cluster id or the leader.
@@ -22,7 +22,7 @@ export async function watchCluster(invocation: Invocation): Promise<number> {
     const found = await askMembers(node, { timeoutMs, isBrief: true }).catch(noAnswer);
     const isSplit = found !== null && found.differences.length > 0;
     split = isSplit ? split + 1 : 0;
-    if (isSplit && split >= looksThatCount) {
+    if (isSplit && split >= checksBeforeSplit) {
       invocation.terminal.out(renderVerdict(found));
       return 1;
     }

@@ -1,7 +1,7 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
-import { inShort } from '../status/render.ts';
+import { oneLineStatus } from '../status/render.ts';
 
 /** The last notification sent to systemd, with its monotonic time. */
 export interface Told {
@@ -22,7 +22,7 @@ export interface Standing {
 
 /** The states in which etcd is running and being probed. */
 const probed = ['starting', 'healthy', 'unhealthy'];
-const deafAfterMs = 30_000;
+const chartStalledAfterMs = 30_000;
 /** Each notification spawns a process, so changes are reported at most once a second. */
 const leastPauseMs = 1_000;
 
@@ -34,8 +34,8 @@ export function standingOf(status: StatusReport | E2dError, quietMs: number): St
   const { state } = status.etcd;
   return {
     serves: state === 'healthy',
-    words: harmless(inShort(status)),
-    isDeaf: probed.includes(state) && quietMs > deafAfterMs,
+    words: harmless(oneLineStatus(status)),
+    isDeaf: probed.includes(state) && quietMs > chartStalledAfterMs,
   };
 }
 

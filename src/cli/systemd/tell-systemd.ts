@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Clock } from '../../clock/clock.ts';
-import { startLooking } from '../../clock/keep-looking.ts';
+import { startPolling } from '../../clock/keep-looking.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { NodeControl } from '../../node/control.ts';
-import { tellOnce } from '../../runtime/tell-once.ts';
+import { throttledLogger } from '../../runtime/tell-once.ts';
 import { nextNotice, standingOf, type Told } from './next-notice.ts';
 
 interface SystemdOptions {
@@ -32,7 +32,7 @@ export function tellSystemd(
   { env, clock, log, complete }: SystemdOptions,
 ): { readonly stop: () => void } {
   const everyMs = Number(env['WATCHDOG_USEC'] ?? 0) / 2_000 || refreshEveryMs;
-  const warn = tellOnce((sentence) => log.warn(sentence), clock);
+  const warn = throttledLogger((sentence) => log.warn(sentence), clock);
   let told: Told = { isReady: false, words: '', atMs: Number.NEGATIVE_INFINITY };
   const look = async (signal: AbortSignal): Promise<number> => {
     const standing = standingOf(node.status(), node.quietMs());
@@ -52,5 +52,5 @@ export function tellSystemd(
     }
     return told.isReady ? lookEveryMs.ready : lookEveryMs.starting;
   };
-  return startLooking(look, { clock, firstAfterMs: 0 });
+  return startPolling(look, { clock, firstAfterMs: 0 });
 }

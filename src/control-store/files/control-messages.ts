@@ -40,7 +40,7 @@ export const commandSchema = z.preprocess(
 export const ownerSchema = z.object({ version: z.literal(1), lineage: z.string().min(1) });
 
 /** e2d's own file that records which lineage a command is for. */
-export const wordSchema = ownerSchema.extend({
+export const commandLineageSchema = ownerSchema.extend({
   /**
    * The backup that the command restores. Another tool may have replaced the command with its own.
    */

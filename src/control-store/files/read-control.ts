@@ -11,9 +11,9 @@ import {
   type Answer,
   answerSchema,
   clusterSpecSchema,
+  commandLineageSchema,
   commandSchema,
   ownerSchema,
-  wordSchema,
 } from './control-messages.ts';
 
 export const controlFolder = 'control/';
@@ -27,7 +27,7 @@ export const commandFile = '_command.json';
 const mostCommands = 100;
 
 /** Returns the key of the file in which e2d adds details that the command format cannot hold. */
-export function wordKeyOf(commandKey: string): string {
+export function commandLineageKeyOf(commandKey: string): string {
   return commandKey.replace(commandFile, 'e2d.word.json');
 }
 
@@ -56,8 +56,8 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
     if (!reading.ok) continue;
     const { timestamp, restoreBackup } = reading.value;
     const { backup, clusterSpec = null } = restoreBackup;
-    const word = found.find((one) => one.key === wordKeyOf(key));
-    const wordRead = word && (await read(word, wordSchema));
+    const word = found.find((one) => one.key === commandLineageKeyOf(key));
+    const wordRead = word && (await read(word, commandLineageSchema));
     const isMeant = wordRead?.ok && wordRead.value.backup === backup;
     const lineage = isMeant ? wordRead.value.lineage : null;
     commands.push({ key, backup, timestamp, clusterSpec, lineage });

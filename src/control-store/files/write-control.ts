@@ -1,15 +1,15 @@
 import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
 import type { Bounds, ObjectStore } from '../../backup/store/object-store.ts';
-import { isAlreadyThere } from '../../backup/store/store-error.ts';
+import { isAlreadyExistsError } from '../../backup/store/store-error.ts';
 import { type Answer, renderCommand, renderSpec } from './control-messages.ts';
 import {
   answerKey,
   commandFile,
+  commandLineageKeyOf,
   controlFolder,
   createdKey,
   ownerKey,
   specKey,
-  wordKeyOf,
 } from './read-control.ts';
 
 export function writeSpec(objects: ObjectStore, spec: ClusterSpec, bounds: Bounds): Promise<void> {
@@ -45,12 +45,16 @@ export async function addCommand(
       const { lineage, backup } = command;
       // Write this first, so that any reader of the command also sees its lineage.
       if (lineage !== null) {
-        await objects.create(wordKeyOf(key), bodyOf(ownFile({ lineage, backup })), bounds);
+        await objects.create(
+          commandLineageKeyOf(key),
+          bodyOf(ownFile({ lineage, backup })),
+          bounds,
+        );
       }
       await objects.create(key, bodyOf(renderCommand({ ...command, timestamp })), bounds);
       return { ...command, key, timestamp };
     } catch (problem) {
-      if (!isAlreadyThere(problem)) throw problem;
+      if (!isAlreadyExistsError(problem)) throw problem;
     }
   }
 }
@@ -62,7 +66,7 @@ export async function removeCommand(
   bounds: Bounds,
 ): Promise<void> {
   await objects.remove(key, bounds);
-  await objects.remove(wordKeyOf(key), bounds);
+  await objects.remove(commandLineageKeyOf(key), bounds);
 }
 
 /** Records the outcome of a command, for operators who have access only to the backup store. */

@@ -5,7 +5,7 @@ import { syncFile } from '../../files/sync-folder.ts';
 import { type Manifest, manifestFile, readCached } from './cache.ts';
 import type { EtcdBinaries } from './etcd-binaries.ts';
 import type { EtcdVersion } from './etcd-version.ts';
-import { askVersion } from './probe-binaries.ts';
+import { readBinaryVersion } from './probe-binaries.ts';
 
 const workPrefix = '.installing-';
 const abandonedAfterMs = 24 * 3600 * 1000;
@@ -29,7 +29,7 @@ export async function withWorkDir<T>(
 
 async function makeWorkDir(cacheDir: string): Promise<string> {
   try {
-    await makePublicFolder(cacheDir);
+    await makePublicDirectory(cacheDir);
     await sweepAbandoned(cacheDir);
     return await mkdtemp(join(cacheDir, workPrefix));
   } catch (cause) {
@@ -45,7 +45,7 @@ async function makeWorkDir(cacheDir: string): Promise<string> {
  * Creates a world-readable directory. Binaries are not secret, and all users share them even if the
  * daemon keeps its other files private.
  */
-async function makePublicFolder(path: string): Promise<void> {
+async function makePublicDirectory(path: string): Promise<void> {
   const first = await mkdir(path, { recursive: true });
   if (first === undefined) return;
   for (let made = path; made.length >= first.length; made = dirname(made)) await chmod(made, 0o755);
@@ -98,7 +98,7 @@ async function verify({ dir, version, signal }: Admission): Promise<void> {
     if (!there.includes(name)) throw new Error(`it has no ${name}`);
   }
   for (const name of programs) if (there.includes(name)) await chmod(join(dir, name), 0o755);
-  const actual = await askVersion(join(dir, 'etcd'), signal);
+  const actual = await readBinaryVersion(join(dir, 'etcd'), signal);
   if (actual !== version) throw new Error(`it is etcd ${actual} and not ${version}`);
 }
 

@@ -38,7 +38,7 @@ export function suitesToAsk(
         suites.map((suite) => ({ uri, suite, component: family.component, trust })),
       ),
     )
-    .filter(isFirstOfItsKind);
+    .filter(isFirstOccurrence);
   const has = (uri: string, suite: string) =>
     lines.some((line) => line.uri === uri && line.suite === suite);
   const rank = ({ uri, suite }: AptSourceLine) => (has(uri, `${suite}-updates`) ? 0 : 1);
@@ -90,7 +90,7 @@ function newerSuites(
   return order === undefined ? newest : order.slice(order.indexOf(suite) + 1);
 }
 
-function isFirstOfItsKind(
+function isFirstOccurrence(
   line: AptSourceLine,
   index: number,
   lines: readonly AptSourceLine[],

@@ -8,7 +8,7 @@ import {
   warningsFor,
 } from './etcd-binaries.ts';
 import { matchesPin, parseVersionPin, supportOf, type VersionPin } from './etcd-version.ts';
-import { askVersion, firstExecutable } from './probe-binaries.ts';
+import { firstExecutable, readBinaryVersion } from './probe-binaries.ts';
 
 /** The result of a search: at most one etcd, and the reasons why other places gave none. */
 export interface EtcdFinding {
@@ -50,7 +50,7 @@ async function useBinDir(
   pin: VersionPin | null,
   signal: AbortSignal,
 ): Promise<EtcdBinaries> {
-  const probe = await probeFolders([dir], 'bin-dir', signal);
+  const probe = await probeBinDirs([dir], 'bin-dir', signal);
   if (typeof probe === 'string') throw badBinDir(dir, probe);
   if (probe === null) throw badBinDir(dir, 'it has no executable etcd');
   if (!matchesPin(probe.version, pin)) {
@@ -71,7 +71,7 @@ export async function findOnPath(
   pin: VersionPin | null,
 ): Promise<EtcdFinding> {
   const folders = (env['PATH'] ?? '').split(':').filter((folder) => folder.startsWith('/'));
-  const probe = await probeFolders(folders, 'path', signal);
+  const probe = await probeBinDirs(folders, 'path', signal);
   if (probe === null) return { binaries: null, passedOver: ['there is no etcd on PATH'] };
   if (typeof probe === 'string') return { binaries: null, passedOver: [`on PATH ${probe}`] };
   if (matchesPin(probe.version, pin)) return { binaries: probe, passedOver: [] };
@@ -79,7 +79,7 @@ export async function findOnPath(
 }
 
 /** Looks for etcd in directories. Returns null if there is none, or a reason if it is unusable. */
-async function probeFolders(
+async function probeBinDirs(
   folders: readonly string[],
   origin: EtcdOrigin,
   signal: AbortSignal,
@@ -92,7 +92,7 @@ async function probeFolders(
   if (etcdctl === null) return `${etcd} is there but etcdctl is not`;
   const etcdutl = await firstExecutable('etcdutl', besideFirst);
   try {
-    const version = await askVersion(etcd, signal);
+    const version = await readBinaryVersion(etcd, signal);
     if (supportOf(version) === 'refused') return `${etcd} is etcd ${version}, which is too old`;
     const warnings = warningsFor(version, etcdutl);
     return { dir, etcd, etcdctl, etcdutl, version, origin, source: null, warnings };

@@ -33,7 +33,7 @@ export async function installEtcd(options: EtcdInstallOptions): Promise<EtcdBina
   if (already !== undefined) return already;
 
   const reasons = [...(options.passedOver ?? [])];
-  for (const { source, install } of waysToInstall(installation, release)) {
+  for (const { source, install } of installMethods(installation, release)) {
     try {
       const binaries = await install();
       onProgress({ kind: 'installed', version: binaries.version, dir: binaries.dir });
@@ -50,15 +50,15 @@ export async function installEtcd(options: EtcdInstallOptions): Promise<EtcdBina
   throw notFound(pin, reasons);
 }
 
-interface WayToInstall {
+interface InstallMethod {
   readonly source: string;
   readonly install: () => Promise<EtcdBinaries>;
 }
 
-function waysToInstall(
+function installMethods(
   installation: Installation,
   release: ReturnType<typeof chooseRelease>,
-): WayToInstall[] {
+): InstallMethod[] {
   const fromRelease = async () => {
     if (release === null) throw new Error('no checksum of such a release is built in');
     return installRelease(release, installation);

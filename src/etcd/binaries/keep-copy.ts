@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { syncFolder } from '../../files/sync-folder.ts';
 import { freeBytesIn } from '../../preflight/free-space.ts';
 import { ensureDataDir } from '../data-dir/ensure-data-dir.ts';
-import { askVersion, firstExecutable } from './probe-binaries.ts';
+import { firstExecutable, readBinaryVersion } from './probe-binaries.ts';
 
 /** A copy must not take the disk space that etcd or a snapshot needs next. */
 const reservedBytes = 512 * 1024 * 1024;
@@ -31,7 +31,7 @@ export async function keepCopy(request: CopyRequest, signal: AbortSignal): Promi
     await mkdir(temporary, { mode: 0o700 });
     await copyExecutable(etcd, join(temporary, 'etcd'));
     // This also detects a noexec mount.
-    const copied = await askVersion(join(temporary, 'etcd'), signal);
+    const copied = await readBinaryVersion(join(temporary, 'etcd'), signal);
     if (copied !== version) throw new Error(`${etcd} changed to etcd ${copied} during the copy`);
     for (const tool of tools) {
       signal.throwIfAborted();

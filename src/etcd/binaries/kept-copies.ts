@@ -7,7 +7,7 @@ import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { writeFileAtomically } from '../data-dir/atomic-file.ts';
 import { readSmallFile } from '../data-dir/small-file.ts';
 import type { EtcdBinaries } from './etcd-binaries.ts';
-import { askVersion, firstExecutable } from './probe-binaries.ts';
+import { firstExecutable, readBinaryVersion } from './probe-binaries.ts';
 
 const directoryName = 'kept-etcd';
 
@@ -162,7 +162,7 @@ function namesIn(dir: string): Promise<readonly string[]> {
 }
 
 async function versionOf(etcd: string, signal: AbortSignal) {
-  const version = await askVersion(etcd, signal).catch(() => null);
+  const version = await readBinaryVersion(etcd, signal).catch(() => null);
   signal.throwIfAborted();
   return version;
 }

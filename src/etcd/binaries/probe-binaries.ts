@@ -29,7 +29,7 @@ async function isExecutable(path: string): Promise<boolean> {
 }
 
 /** Runs `etcd --version`. Throws when the file does not run here or prints no version. */
-export async function askVersion(etcd: string, signal: AbortSignal): Promise<EtcdVersion> {
+export async function readBinaryVersion(etcd: string, signal: AbortSignal): Promise<EtcdVersion> {
   const run = { args: ['--version'], env: {}, signal, timeoutMs: versionTimeoutMs };
   const output = await runProgram(etcd, run);
   const version = parseEtcdVersion(/^etcd Version: (\S+)/m.exec(output)?.[1] ?? '');

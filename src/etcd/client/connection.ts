@@ -42,7 +42,7 @@ export interface ConnectionOptions {
 const defaultTimeoutMs = 2_000;
 
 /** Returns the current certificates, for a new connection. */
-export function shownNow({ tls }: ConnectionOptions): EndpointTls | undefined {
+export function currentEndpointTls({ tls }: ConnectionOptions): EndpointTls | undefined {
   return typeof tls === 'function' ? tls() : tls;
 }
 
@@ -54,13 +54,13 @@ export function socketTls(tls: EndpointTls | undefined) {
 }
 
 /** The address to dial for an endpoint. */
-export interface DialledPlace {
+export interface DialTarget {
   readonly url: string;
   /** Undefined if the URL already contains the name. */
   readonly servername?: string;
 }
 
-export function placeOf(url: string, { dialled }: ConnectionOptions): DialledPlace {
+export function placeOf(url: string, { dialled }: ConnectionOptions): DialTarget {
   const place = dialled?.get(url);
   return place === undefined ? { url } : { url: place, servername: new URL(url).hostname };
 }
@@ -154,14 +154,15 @@ export class Connection {
    * reconnects with its original certificates.
    */
   #upToDate(): Etcd3 | undefined {
-    if (this.#client === undefined || shownNow(this.#options) === this.#shown) return this.#client;
+    if (this.#client === undefined || currentEndpointTls(this.#options) === this.#shown)
+      return this.#client;
     this.#client.close();
     this.#client = undefined;
     return undefined;
   }
 
   #dial({ Etcd3, noRetries, withoutIpServerName }: Etcd3Vendor): Etcd3 {
-    this.#shown = shownNow(this.#options);
+    this.#shown = currentEndpointTls(this.#options);
     this.#dials += 1;
     this.#heardAtMs = performance.now();
     // gRPC shares sockets between channels with equal options. The dial number forces a new socket.

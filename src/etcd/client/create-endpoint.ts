@@ -1,6 +1,6 @@
 import type { MemberList } from '../../../machines/facts.ts';
 import { anySignal } from '../../clock/deadline.ts';
-import { Connection, type ConnectionOptions, placeOf, shownNow } from './connection.ts';
+import { Connection, type ConnectionOptions, currentEndpointTls, placeOf } from './connection.ts';
 import {
   idFromWire,
   idToWire,
@@ -17,12 +17,12 @@ import { readMetrics } from './read-metrics.ts';
 import { openSnapshot } from './snapshot-stream.ts';
 import { foundFromWire, transactionToWire } from './transaction.ts';
 import {
-  readRoom,
+  maintenanceCallsOf,
+  readDatabaseSize,
+  readHasReceivedSnapshot,
   readTransfers,
   readVersions,
-  readWasSentDatabase,
   rolesOf,
-  upkeepOf,
 } from './upkeep.ts';
 import { watchAllKeys } from './watch-stream.ts';
 
@@ -43,7 +43,7 @@ export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): 
   const connection = new Connection(url, options);
   const place = placeOf(url, options);
   const shown = () => {
-    const tls = shownNow(options);
+    const tls = currentEndpointTls(options);
     return tls && place.servername ? { ...tls, servername: place.servername } : tls;
   };
   const closing = new AbortController();
@@ -54,12 +54,12 @@ export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): 
     ...healthOf(connection),
     ...keysOf(connection),
     ...leasesOf(connection),
-    ...upkeepOf(connection),
+    ...maintenanceCallsOf(connection),
     ...rolesOf(connection),
-    room: (bounds) => readRoom(place.url, shown(), bounds),
+    room: (bounds) => readDatabaseSize(place.url, shown(), bounds),
     metrics: (bounds) => readMetrics(place.url, shown(), bounds),
     transfers: (bounds) => readTransfers(place.url, shown(), bounds),
-    wasSentDatabase: (bounds) => readWasSentDatabase(place.url, shown(), bounds),
+    wasSentDatabase: (bounds) => readHasReceivedSnapshot(place.url, shown(), bounds),
     versions: (bounds) => readVersions(place.url, shown(), bounds),
     raftProgress: (bounds) => readRaftProgress(place.url, shown(), bounds),
     hashKv: (revision, { signal, ...bounds } = {}) =>

@@ -1,5 +1,5 @@
 import type { MemberId, MemberList, MemberStatus, RaftProgress } from '../../../machines/facts.ts';
-import type { RoomReport } from '../../../machines/status-report.ts';
+import type { QuotaUsageReport } from '../../../machines/status-report.ts';
 import type { WatchAnswer } from './watch-messages.ts';
 
 /** Every call has a deadline. `signal` cancels it earlier. */
@@ -100,7 +100,7 @@ export interface KeySize {
 }
 
 /** The versions that a member reports in addition to that of its binary, such as `3.5.0`. */
-export interface ToldVersions {
+export interface ReportedVersions {
   /** The cluster version, which is usually the lowest version among the members. */
   readonly cluster: string;
   /** The version of the member's data. etcd before 3.6 does not report it. */
@@ -208,7 +208,7 @@ export interface EtcdEndpoint {
   revokeLease(id: LeaseId, options?: CallOptions): Promise<void>;
 
   /** Reads the size of the database, as the member itself reports it. */
-  room(options?: CallOptions): Promise<RoomReport>;
+  room(options?: CallOptions): Promise<QuotaUsageReport>;
   /** Reads the member's disk latencies and leader changes. The caller must check the member id. */
   metrics(options?: CallOptions): Promise<EtcdMetrics>;
   /**
@@ -227,7 +227,7 @@ export interface EtcdEndpoint {
   disarm(alarm: Alarm, options?: CallOptions): Promise<void>;
   /** Raises an alarm on behalf of a member. */
   raise(alarm: Alarm, options?: CallOptions): Promise<void>;
-  versions(options?: CallOptions): Promise<ToldVersions>;
+  versions(options?: CallOptions): Promise<ReportedVersions>;
   /** Calls etcd's API for downgrades to an earlier minor version. Resolves once etcd accepts it. */
   downgrade(request: DowngradeRequest, options?: CallOptions): Promise<void>;
 

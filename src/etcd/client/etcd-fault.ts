@@ -66,7 +66,7 @@ export class CompactedFault extends EtcdFault {
 }
 
 /** Returns true for an auth error: etcd is healthy and would have answered another user. */
-export function isForUsers({ code }: Pick<EtcdFault, 'code'>): boolean {
+export function isEtcdAuthError({ code }: Pick<EtcdFault, 'code'>): boolean {
   return code === 'permission' || code === 'unauthenticated';
 }
 
@@ -75,7 +75,7 @@ export function isForUsers({ code }: Pick<EtcdFault, 'code'>): boolean {
  * through the quorum, so the error proves quorum and the member's health as well as a result does.
  */
 export function unlessRefused(problem: unknown): void {
-  if (!isForUsers(toEtcdFault(problem))) throw problem;
+  if (!isEtcdAuthError(toEtcdFault(problem))) throw problem;
 }
 
 const refusals: readonly EtcdFaultCode[] = [
@@ -89,17 +89,17 @@ export function isRefusal(problem: unknown): boolean {
 }
 
 /** Returns true if either side rejected the other's certificate, or received none. */
-export function isDistrust({ code, message }: Fault): boolean {
+export function isCertificateError({ code, message }: Fault): boolean {
   return code === 'unavailable' && /certificate|unknown ca/i.test(message);
 }
 
 /** Adds the endpoint to the error message, and a hint if it is an auth error. */
 export function faultAt(url: string, { code, message, cause }: EtcdFault): EtcdFault {
-  const hint = isForUsers({ code }) ? wantsUser : '';
+  const hint = isEtcdAuthError({ code }) ? authErrorHint : '';
   return new EtcdFault(code, `${url}: ${message}${hint}`, cause);
 }
 
-const wantsUser =
+const authErrorHint =
   ' (etcd answers its users only: give e2d a --client-cert whose CN is a user with these rights)';
 
 /** Converts any thrown value to a `Fault`, which is plain data. */

@@ -7,7 +7,7 @@ import { EtcdFault } from './etcd-fault.ts';
 type Method = Exclude<keyof EtcdEndpoint, 'url' | 'close' | 'transact'>;
 
 /** Whether each method is read-only. A new method does not compile until it is listed here. */
-const onlyAsks: Readonly<Record<Method, boolean>> = {
+const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
   memberList: true,
   status: true,
   raftProgress: true,
@@ -51,17 +51,17 @@ const onlyAsks: Readonly<Record<Method, boolean>> = {
  * Creates a pool of read-only endpoints. `onRefused` is called for every attempted write, even if
  * the caller ignores the error.
  */
-export function createReadingPool(
+export function createReadOnlyPool(
   options: ConnectionOptions,
   onRefused?: () => void,
 ): EndpointPool {
   return createEndpointPool(options, (url, given) =>
-    readingEndpoint(createEtcdEndpoint(url, given), onRefused),
+    readOnlyEndpoint(createEtcdEndpoint(url, given), onRefused),
   );
 }
 
 /** Wraps an endpoint so that it refuses every write. */
-export function readingEndpoint(
+export function readOnlyEndpoint(
   endpoint: EtcdEndpoint,
   onRefused: () => void = () => undefined,
 ): EtcdEndpoint {
@@ -69,7 +69,7 @@ export function readingEndpoint(
     onRefused();
     throw new EtcdFault('aborted', 'This e2d only observes, and changes nothing.');
   };
-  const methods = Object.entries(onlyAsks).map(([name, isThere]) => [
+  const methods = Object.entries(isReadOnlyMethod).map(([name, isThere]) => [
     name,
     isThere ? endpoint[name as Method] : refuse,
   ]);

@@ -1,31 +1,31 @@
 import { z } from 'zod';
-import type { RoomReport } from '../../../machines/status-report.ts';
+import type { QuotaUsageReport } from '../../../machines/status-report.ts';
 import type { Connection, EndpointTls } from './connection.ts';
 import { idToWire } from './decode.ts';
-import type { CallOptions, EtcdEndpoint, ToldVersions } from './endpoint.ts';
+import type { CallOptions, EtcdEndpoint, ReportedVersions } from './endpoint.ts';
 import { EtcdFault } from './etcd-fault.ts';
 import { sampleOf } from './read-metrics.ts';
 import { readText } from './read-text.ts';
 
 /** Reading and rewriting an 8 GiB database takes minutes on a slow disk. */
-const upkeepTimeoutMs = 15 * 60_000;
+const maintenanceTimeoutMs = 15 * 60_000;
 
 type Upkeep = Pick<EtcdEndpoint, 'compact' | 'defragment' | 'disarm' | 'raise' | 'downgrade'>;
 type Roles = Pick<EtcdEndpoint, 'roles' | 'addRole' | 'deleteRole' | 'usersMark'>;
 
 /** Returns the database maintenance calls. */
-export function upkeepOf(connection: Connection): Upkeep {
+export function maintenanceCallsOf(connection: Connection): Upkeep {
   return {
     async compact(revision, options) {
       const request = { revision: String(revision), physical: true };
-      const bounds = { timeoutMs: upkeepTimeoutMs, ...options };
+      const bounds = { timeoutMs: maintenanceTimeoutMs, ...options };
       const asked = connection.quorum(({ kv }, call) => kv.compact(request, call), bounds);
       await asked.catch((problem) => {
         if (!(problem instanceof EtcdFault) || problem.code !== 'compacted') throw problem;
       });
     },
     async defragment(options) {
-      const bounds = { timeoutMs: upkeepTimeoutMs, ...options };
+      const bounds = { timeoutMs: maintenanceTimeoutMs, ...options };
       await connection.local(({ maintenance }, call) => maintenance.defragment(call), bounds);
     },
     disarm: alarmCall('Deactivate', connection),
@@ -91,7 +91,7 @@ export async function readTransfers(
 }
 
 /** Returns true if a member's metrics show a snapshot from the leader since it started. */
-export async function readWasSentDatabase(
+export async function readHasReceivedSnapshot(
   url: string,
   tls: EndpointTls | undefined,
   options: CallOptions = {},
@@ -115,11 +115,11 @@ function sumOf(
 /**
  * Reads a member's database size and quota from its metrics. No RPC reports the quota before 3.6.
  */
-export async function readRoom(
+export async function readDatabaseSize(
   url: string,
   tls: EndpointTls | undefined,
   options: CallOptions = {},
-): Promise<RoomReport> {
+): Promise<QuotaUsageReport> {
   const text = await readText(`${url}/metrics`, tls, options);
   const read = (name: string) => sampleOf(text, name);
   return {
@@ -135,7 +135,7 @@ export async function readVersions(
   url: string,
   tls: EndpointTls | undefined,
   options: CallOptions = {},
-): Promise<ToldVersions> {
+): Promise<ReportedVersions> {
   const text = await readText(`${url}/version`, tls, options);
   try {
     const { etcdcluster: cluster, storage } = versionsSchema.parse(JSON.parse(text));

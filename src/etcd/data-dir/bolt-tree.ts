@@ -24,7 +24,7 @@ interface Element {
 /**
  * Opens a member's database and calls `read` with its root page. Rejects if the file is invalid.
  */
-export async function readingTree<T>(
+export async function withBoltTree<T>(
   path: string,
   read: (tree: Tree, root: Page) => Promise<T>,
 ): Promise<T> {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { stepBetween } from '../../../machines/versions/fit.ts';
-import { readingTree } from './bolt-tree.ts';
+import { withBoltTree } from './bolt-tree.ts';
 import { hasHadLeader } from './wal-end.ts';
 
 /** etcd reports version 3.0 until the cluster has heard from all of its members. */
@@ -15,7 +15,7 @@ const undecided = /^3\.0\./;
 export async function readDataVersion(dataDir: string): Promise<string | null> {
   try {
     if (!(await hasHadLeader(join(dataDir, 'member', 'wal')))) return null;
-    const [cluster, storage] = await readingTree(
+    const [cluster, storage] = await withBoltTree(
       join(dataDir, 'member', 'snap', 'db'),
       (tree, root) =>
         Promise.all([

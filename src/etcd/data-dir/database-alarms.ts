@@ -1,4 +1,4 @@
-import { readingTree } from './bolt-tree.ts';
+import { withBoltTree } from './bolt-tree.ts';
 import { readFields } from './wal-records.ts';
 
 /** An alarm as etcd stores it. */
@@ -12,7 +12,7 @@ export interface DatabaseAlarm {
  * Reads the alarms that were active when a snapshot was taken. Rejects if the database is invalid.
  */
 export function readDatabaseAlarms(path: string): Promise<readonly DatabaseAlarm[]> {
-  return readingTree(path, async (tree, root) => {
+  return withBoltTree(path, async (tree, root) => {
     const entries = await tree.entriesIn(await tree.bucket(root, 'alarm'));
     return entries.map(({ key }) => {
       const fields = readFields(key);

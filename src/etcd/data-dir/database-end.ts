@@ -1,4 +1,4 @@
-import { readingTree } from './bolt-tree.ts';
+import { withBoltTree } from './bolt-tree.ts';
 
 /** The last log entry and the revision in a member's database. */
 export interface DatabaseEnd {
@@ -12,7 +12,7 @@ export interface DatabaseEnd {
  * may write to the file meanwhile. Rejects if the database is invalid.
  */
 export function readDatabaseEnd(path: string): Promise<DatabaseEnd> {
-  return readingTree(path, async (tree, root) => {
+  return withBoltTree(path, async (tree, root) => {
     const told = await tree.bucket(root, 'meta');
     const index = await tree.valueOf(told, 'consistent_index');
     // A key's first eight bytes are its revision. If the latest revisions were compacted away, etcd

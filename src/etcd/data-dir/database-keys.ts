@@ -1,4 +1,4 @@
-import { type Page, readingTree, type Tree } from './bolt-tree.ts';
+import { type Page, type Tree, withBoltTree } from './bolt-tree.ts';
 import { readFields } from './wal-records.ts';
 
 /** The fields of etcd's `KeyValue`. */
@@ -14,7 +14,7 @@ export function readKeyAt(
   path: string,
   { key, revision }: { readonly key: Buffer; readonly revision: number },
 ): Promise<Buffer | null> {
-  return readingTree(path, async (tree, root) => {
+  return withBoltTree(path, async (tree, root) => {
     for await (const version of versionsUpTo(revision, tree, root)) {
       if (version.key.equals(key)) return version.value;
     }
@@ -30,7 +30,7 @@ export function readKeysAt(
   path: string,
   { revision, markOf }: { readonly revision: number; markOf(value: Buffer): string },
 ): Promise<Map<string, string>> {
-  return readingTree(path, async (tree, root) => {
+  return withBoltTree(path, async (tree, root) => {
     const found = new Map<string, string | null>();
     for await (const { key, value } of versionsUpTo(revision, tree, root)) {
       const name = key.toString('latin1');
@@ -47,7 +47,7 @@ export function readKeysAt(
 export function readLastWrite(
   path: string,
 ): Promise<{ readonly key: Buffer; readonly createRevision: number } | null> {
-  return readingTree(path, async (tree, root) => {
+  return withBoltTree(path, async (tree, root) => {
     for await (const { value } of tree.backwards(await tree.bucket(root, 'key'))) {
       const fields = readFields(value);
       const key = fields.get(keyField);

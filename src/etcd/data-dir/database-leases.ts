@@ -1,4 +1,4 @@
-import { readingTree } from './bolt-tree.ts';
+import { withBoltTree } from './bolt-tree.ts';
 import { readFields } from './wal-records.ts';
 
 /** The field of etcd's `Lease` message that holds the granted TTL in seconds. */
@@ -9,7 +9,7 @@ const secondsField = 2;
  * write to the file meanwhile. Rejects if the database is invalid.
  */
 export function readDatabaseLeases(path: string): Promise<ReadonlyMap<string, number>> {
-  return readingTree(path, async (tree, root) => {
+  return withBoltTree(path, async (tree, root) => {
     const leases = new Map<string, number>();
     for await (const { key, value } of tree.backwards(await tree.bucket(root, 'lease'))) {
       const seconds = readFields(value).get(secondsField);

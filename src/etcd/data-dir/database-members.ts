@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Member, MemberId } from '../../../machines/facts.ts';
-import { readingTree } from './bolt-tree.ts';
+import { withBoltTree } from './bolt-tree.ts';
 
 /** A member as etcd writes it, which may leave out empty fields. */
 const memberSchema = z.object({
@@ -14,7 +14,7 @@ const memberSchema = z.object({
  * database is invalid.
  */
 export function readDatabaseMembers(path: string): Promise<readonly Omit<Member, 'learner'>[]> {
-  return readingTree(path, async (tree, root) => {
+  return withBoltTree(path, async (tree, root) => {
     const entries = await tree.entriesIn(await tree.bucket(root, 'members'));
     return entries.map(({ key, value }) => {
       const { name, peerURLs, clientURLs } = memberSchema.parse(JSON.parse(value.toString('utf8')));
@@ -25,7 +25,7 @@ export function readDatabaseMembers(path: string): Promise<readonly Omit<Member,
 
 /** Reads the ids of removed members. Rejects as `readDatabaseMembers` does. */
 export function readRemovedMembers(path: string): Promise<readonly MemberId[]> {
-  return readingTree(path, async (tree, root) => {
+  return withBoltTree(path, async (tree, root) => {
     const entries = await tree.entriesIn(await tree.bucket(root, 'members_removed'));
     return entries.map(({ key }) => key.toString('latin1'));
   });

@@ -10,7 +10,7 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 export async function ensureDataDir(directory: string): Promise<void> {
   try {
     // Node's recursive mkdir loops forever on a file system that refuses directories, like /proc.
-    for (const folder of await missingFolders(directory)) await makeFolder(folder);
+    for (const folder of await missingDirectories(directory)) await makeFolder(folder);
     const { mode } = await stat(directory);
     if ((mode & 0o777) !== 0o700) await chmod(directory, 0o700);
   } catch (error) {
@@ -36,14 +36,14 @@ async function remedyFor(directory: string, error: unknown): Promise<string> {
   if ((error as NodeJS.ErrnoException).code === 'EROFS') return readOnlyRemedy;
   if (!isForbidden(error)) return 'Give a directory that the user e2d runs as can write to.';
   const [user, group] = [process.geteuid?.() ?? 0, process.getegid?.() ?? 0];
-  const inTheWay = await firstSeen(directory);
-  if (inTheWay !== null && inTheWay !== directory) {
-    return `${inTheWay} keeps user ${user} out: give a directory elsewhere, or let that user in.`;
+  const describeExistingData = await firstSeen(directory);
+  if (describeExistingData !== null && describeExistingData !== directory) {
+    return `${describeExistingData} keeps user ${user} out: give a directory elsewhere, or let that user in.`;
   }
   const command =
-    inTheWay === null
-      ? `install -d -m 700 -o ${user} -g ${group} ${(await missingFolders(directory)).join(' ')}`
-      : `chown -R ${user}:${group} ${inTheWay}`;
+    describeExistingData === null
+      ? `install -d -m 700 -o ${user} -g ${group} ${(await missingDirectories(directory)).join(' ')}`
+      : `chown -R ${user}:${group} ${describeExistingData}`;
   return `Let the user that e2d runs as have it: ${command}`;
 }
 
@@ -59,13 +59,13 @@ async function firstSeen(directory: string): Promise<string | null> {
 }
 
 /** Returns the directories that must be created for this path, outermost first. */
-async function missingFolders(directory: string): Promise<readonly string[]> {
+async function missingDirectories(directory: string): Promise<readonly string[]> {
   const isThere = await lstat(directory).then(
     () => true,
     () => false,
   );
   if (isThere || dirname(directory) === directory) return [];
-  return [...(await missingFolders(dirname(directory))), directory];
+  return [...(await missingDirectories(dirname(directory))), directory];
 }
 
 function isForbidden(error: unknown): boolean {
@@ -79,7 +79,7 @@ function isForbidden(error: unknown): boolean {
  */
 export async function ensureStateDir(directory: string): Promise<void> {
   const ownUid = process.geteuid?.();
-  await refuseOthersFolder('state', directory);
+  await refuseForeignDirectory('state', directory);
   await ensureDataDir(directory);
   const names = await readdir(directory);
   for (const name of names) {
@@ -88,7 +88,7 @@ export async function ensureStateDir(directory: string): Promise<void> {
       () => ownUid,
     );
     if (uid === ownUid || uid === 0) continue;
-    throw notOurs(`${join(directory, name)} in the state dir belongs to user ${uid}.`, {
+    throw stateDirOwnerError(`${join(directory, name)} in the state dir belongs to user ${uid}.`, {
       remedy: 'Somebody else could write there: look at what it is, and remove it or take it over.',
     });
   }
@@ -98,14 +98,17 @@ export async function ensureStateDir(directory: string): Promise<void> {
  * Throws `E2D_STATE_DIR` if the directory exists and belongs to another user. That is probably the
  * user that e2d normally runs as, and files created by this user would block it.
  */
-export async function refuseOthersFolder(kind: 'data' | 'state', directory: string): Promise<void> {
+export async function refuseForeignDirectory(
+  kind: 'data' | 'state',
+  directory: string,
+): Promise<void> {
   const ownUid = process.geteuid?.();
   const owner = await stat(directory).then(
     ({ uid }) => uid,
     () => ownUid,
   );
   if (owner === ownUid) return;
-  throw notOurs(
+  throw stateDirOwnerError(
     `The ${kind} dir ${directory} belongs to user ${owner}, and this e2d runs as ${ownUid}.`,
     {
       remedy:
@@ -116,6 +119,6 @@ export async function refuseOthersFolder(kind: 'data' | 'state', directory: stri
   );
 }
 
-function notOurs(message: string, { remedy }: { readonly remedy: string }): E2dError {
+function stateDirOwnerError(message: string, { remedy }: { readonly remedy: string }): E2dError {
   return new E2dError(message, { code: 'E2D_STATE_DIR', remedy });
 }

@@ -20,7 +20,7 @@ export async function prepareFirstStart(
   { dataDir, stateDir }: Folders,
 ): Promise<void> {
   if (!hasBegun(identity) || hasBegun(await readIdentity(stateDir))) return;
-  await makeMemberFolder(dataDir);
+  await makeMemberDirectory(dataDir);
 }
 
 function hasBegun(identity: Identity | null): boolean {
@@ -28,7 +28,7 @@ function hasBegun(identity: Identity | null): boolean {
   return plan?.stage === 'launched' && plan.plan.snapshot === undefined;
 }
 
-async function makeMemberFolder(dataDir: string): Promise<void> {
+async function makeMemberDirectory(dataDir: string): Promise<void> {
   await mkdir(join(dataDir, 'member'), { recursive: true, mode: 0o700 });
   await syncFolder(dataDir);
 }
@@ -39,5 +39,5 @@ async function makeMemberFolder(dataDir: string): Promise<void> {
 export async function clearAbandonedStart(dataDir: string, now: Date): Promise<void> {
   if ((await readdir(join(dataDir, 'member'))).length === 0) return;
   await moveAside(dataDir, 'abandoned start', now);
-  await makeMemberFolder(dataDir);
+  await makeMemberDirectory(dataDir);
 }

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Identity } from '../../../machines/facts.ts';
 import { explainDiskTrouble } from '../../errors/disk-trouble.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { fieldsOfLater } from '../../errors/fields-of-later.ts';
+import { unknownStoredFields } from '../../errors/fields-of-later.ts';
 import { settingsSchema } from '../membership/cluster-record.ts';
 import { writeFileAtomically } from './atomic-file.ts';
 import { ensureDataDir } from './ensure-data-dir.ts';
@@ -120,7 +120,10 @@ export async function writeIdentity(stateDir: string, identity: Identity): Promi
   await ensureDataDir(stateDir);
   const path = identityPath(stateDir);
   const before = await readSmallFile(path).catch(() => '');
-  const next = { ...fieldsOfLater(before, identitySchema), ...identitySchema.parse(identity) };
+  const next = {
+    ...unknownStoredFields(before, identitySchema),
+    ...identitySchema.parse(identity),
+  };
   await writeFileAtomically(path, `${JSON.stringify(next, null, 2)}\n`);
 }
 

@@ -5,7 +5,7 @@ import { nullIfMissing } from '../../files/missing.ts';
 import { readBoltFile } from './bolt-file.ts';
 import { stampOf } from './data-stamp.ts';
 import { readDatabaseMembers } from './database-members.ts';
-import { unseenData } from './unseen-data.ts';
+import { inaccessibleData } from './unseen-data.ts';
 import { readWalFiles } from './wal-files.ts';
 import { readOwner } from './wal-owner.ts';
 
@@ -21,7 +21,7 @@ const abandoned: Found = { data: { kind: 'none' }, abandonedStart: true };
 const expectedNames = new Set(['e2d', 'lost+found', 'restoring']);
 
 /** Returns true for a name alongside `member/` that is not etcd's but is harmless. */
-function isExpectedBesideMember(name: string): boolean {
+function isAllowedInDataDir(name: string): boolean {
   return expectedNames.has(name) || name.startsWith('.') || name.startsWith('member.');
 }
 
@@ -32,7 +32,7 @@ type Access = 'as-etcd' | 'for-reading';
  * Reads the state of the data dir before etcd starts, and whether an interrupted start left files
  * behind. Never throws: data that cannot be accessed is `unknown`.
  */
-export async function surveyDataDir(
+export async function inspectDataDir(
   dataDir: string,
   access: Access = 'as-etcd',
 ): Promise<HostSurvey> {
@@ -40,7 +40,7 @@ export async function surveyDataDir(
     const found = await survey(dataDir, access);
     return { ...found, stamp: await stampOf(join(dataDir, 'member')) };
   } catch (error) {
-    return { data: await unseenData(dataDir, error), abandonedStart: false, stamp: null };
+    return { data: await inaccessibleData(dataDir, error), abandonedStart: false, stamp: null };
   }
 }
 
@@ -48,21 +48,23 @@ async function survey(dataDir: string, access: Access): Promise<Found> {
   const names = await namesIn(dataDir);
   if (names === null) return none;
   if (names.includes('proxy')) {
-    return notAMembers(`${dataDir} is the data dir of an etcd v2 proxy, not of a member`);
+    return foreignDataDir(`${dataDir} is the data dir of an etcd v2 proxy, not of a member`);
   }
-  if (names.includes('member')) return surveyMember(join(dataDir, 'member'), access);
-  const foreign = names.filter((name) => !isExpectedBesideMember(name)).sort();
+  if (names.includes('member')) return inspectMemberDir(join(dataDir, 'member'), access);
+  const foreign = names.filter((name) => !isAllowedInDataDir(name)).sort();
   if (foreign.length === 0) return none;
   const shown = foreign.slice(0, 3).join(', ');
   const more = foreign.length > 3 ? ` and ${foreign.length - 3} more` : '';
-  return notAMembers(`${dataDir} is not an etcd data dir and not empty: it holds ${shown}${more}`);
+  return foreignDataDir(
+    `${dataDir} is not an etcd data dir and not empty: it holds ${shown}${more}`,
+  );
 }
 
-async function surveyMember(folder: string, access: Access): Promise<Found> {
+async function inspectMemberDir(folder: string, access: Access): Promise<Found> {
   if (!(await stat(folder)).isDirectory()) return unreadable(`${folder} is not a directory`);
   await expectUsable(folder, access);
   const wal = await readWalFiles(join(folder, 'wal'));
-  if (wal.kind === 'missing') return surveyWithoutLog(folder);
+  if (wal.kind === 'missing') return inspectMemberWithoutWal(folder);
   if (wal.kind === 'unused') return abandoned;
   // etcd decides whether its own files are intact.
   const member = await readOwner(join(folder, 'wal')).catch(() => null);
@@ -87,7 +89,7 @@ async function expectUsable(member: string, access: Access): Promise<void> {
  * database comes from an interrupted first start. With any other database, etcd would not notice
  * the missing WAL and would start as a new member.
  */
-async function surveyWithoutLog(member: string): Promise<Found> {
+async function inspectMemberWithoutWal(member: string): Promise<Found> {
   const db = await readBoltFile(join(member, 'snap', 'db'));
   if (db.kind === 'damaged') return unreadable(`the database ${member}/snap/db: ${db.problem}`);
   const files = (await namesIn(join(member, 'snap'))) ?? [];
@@ -95,7 +97,7 @@ async function surveyWithoutLog(member: string): Promise<Found> {
   const inUse = db.kind === 'sound' && (db.rootBuckets ?? ['']).some((bucket) => bucket !== 'meta');
   if (inUse && (await isBeginning(member))) return abandoned;
   if (inUse || snapshots.length > 0) {
-    if (await isBarePlace(join(member, 'wal'))) return awayLog(member);
+    if (await looksUnmounted(join(member, 'wal'))) return unmountedWal(member);
     return unreadable(`${member} has a database or snapshots but no write-ahead log (wal/*.wal)`);
   }
   return abandoned;
@@ -115,12 +117,12 @@ async function isBeginning(member: string): Promise<boolean> {
  * Returns true if a path looks like an unmounted disk: an empty directory or a dangling symlink
  * (S1).
  */
-async function isBarePlace(path: string): Promise<boolean> {
+async function looksUnmounted(path: string): Promise<boolean> {
   const entry = await lstat(path).catch(() => null);
   return entry?.isSymbolicLink() === true || (await namesIn(path))?.length === 0;
 }
 
-function awayLog(member: string): Found {
+function unmountedWal(member: string): Found {
   const problem = `${member} has a database, and its write-ahead log is not in ${member}/wal: is the disk of it mounted?`;
   const remedy = `mount what belongs at ${member}/wal; if the log is gone for good, move ${member} away, and this node joins anew`;
   return { data: { kind: 'unknown', problem, remedy }, abandonedStart: false };
@@ -131,7 +133,7 @@ async function namesIn(directory: string): Promise<readonly string[] | null> {
 }
 
 /** e2d must not move these files aside, so it cannot create a member here (S3). */
-function notAMembers(problem: string): Found {
+function foreignDataDir(problem: string): Found {
   const remedy = 'move what is in it elsewhere, or start e2d with another --data-dir';
   return { data: { kind: 'unknown', problem, remedy }, abandonedStart: false };
 }

@@ -23,14 +23,14 @@ export async function readPublishedUrls(
 ): Promise<readonly string[] | null> {
   const wal = join(dataDir, 'member', 'wal');
   for (const name of (await walNamesIn(wal)).toReversed()) {
-    const told = toldIn(await readWritten(join(wal, name)), id);
+    const told = publishedUrlsIn(await readWritten(join(wal, name)), id);
     if (told !== undefined) return told;
   }
   return inSnapshot(join(dataDir, 'member', 'snap'), id);
 }
 
 /** Returns the last URLs published in a WAL file, or undefined if it has no such request. */
-function toldIn(bytes: Buffer, id: MemberId): readonly string[] | null | undefined {
+function publishedUrlsIn(bytes: Buffer, id: MemberId): readonly string[] | null | undefined {
   let told: readonly string[] | null | undefined;
   for (const at of recordsIn(bytes)) {
     if (at.type !== recordTypes.entry) continue;

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { link, open, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
-import { takesNoWrites } from '../../errors/disk-trouble.ts';
+import { isDiskUnwritable } from '../../errors/disk-trouble.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { nullIfMissing } from '../../files/missing.ts';
@@ -48,7 +48,7 @@ export async function acquireStateLock(stateDir: string): Promise<StateLock> {
   const draft = `${path}.${nonce}`;
   try {
     await writeDraft(draft, text, freeIn(stateDir)).catch(async (problem) => {
-      if (!takesNoWrites(problem)) throw problem;
+      if (!isDiskUnwritable(problem)) throw problem;
       // Reuse the disk space of the lock that a killed e2d left behind.
       await clearIfStale(path, stateDir, `${draft}.old`);
       await writeDraft(draft, text, freeIn(stateDir));

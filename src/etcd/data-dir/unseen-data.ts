@@ -4,22 +4,22 @@ import type { OwnData } from '../../../machines/disk-facts.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 
 /** These errors describe the path itself. Any other only means that it is not accessible now. */
-const tellingCodes = new Set(['ENOTDIR', 'ELOOP', 'ENAMETOOLONG']);
+const invalidPathCodes = new Set(['ENOTDIR', 'ELOOP', 'ENAMETOOLONG']);
 
 /**
  * Returns the state of the data after reading the data dir failed. A missing permission, an
  * unresponsive disk or too many open files say nothing about the data itself (S1).
  */
-export async function unseenData(dataDir: string, error: unknown): Promise<OwnData> {
+export async function inaccessibleData(dataDir: string, error: unknown): Promise<OwnData> {
   const { code = '', path = dataDir } = error as NodeJS.ErrnoException;
   const problem = `${dataDir} cannot be read: ${textOf(error)}`;
-  if (tellingCodes.has(code)) return { kind: 'unreadable', problem };
+  if (invalidPathCodes.has(code)) return { kind: 'unreadable', problem };
   if (code === 'EACCES' || code === 'EPERM') return forbidden(dataDir, path);
-  if (code === 'EIO') return { kind: 'unknown', problem, remedy: ofBrokenDisk };
+  if (code === 'EIO') return { kind: 'unknown', problem, remedy: brokenDiskRemedy };
   return { kind: 'unknown', problem };
 }
 
-const ofBrokenDisk =
+const brokenDiskRemedy =
   'look at the kernel log: if the disk is gone for good, mount an empty one in its place';
 
 async function forbidden(dataDir: string, path: string): Promise<OwnData> {

@@ -25,7 +25,7 @@ export async function readWalFiles(directory: string): Promise<WalFiles> {
   if (newest !== firstWalName) return { kind: 'used' };
   const file = await open(join(directory, newest), 'r');
   try {
-    return { kind: (await holdsNothing(file)) ? 'unused' : 'used' };
+    return { kind: (await isUnusedWal(file)) ? 'unused' : 'used' };
   } finally {
     await file.close();
   }
@@ -35,7 +35,7 @@ export async function readWalFiles(directory: string): Promise<WalFiles> {
  * Returns true if a WAL was created but never used. A used WAL has an entry or a state among its
  * first records. A file that does not begin like a WAL cannot come from a first start.
  */
-async function holdsNothing(file: FileHandle): Promise<boolean> {
+async function isUnusedWal(file: FileHandle): Promise<boolean> {
   const head = Buffer.alloc(headBytes);
   await file.read(head, 0, headBytes, 0);
   if (recordAt(head, 0)?.type !== recordTypes.crc) return false;

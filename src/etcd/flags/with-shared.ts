@@ -14,7 +14,7 @@ const quotaFlag = 'quota-backend-bytes';
  * precedence. The exception is a higher local quota: a full database cannot store a settings
  * request, so this is the only way to raise its quota.
  */
-export function withShared(own: Extra, shared: EtcdSettings['flags'] = {}): Extra {
+export function withClusterSettings(own: Extra, shared: EtcdSettings['flags'] = {}): Extra {
   const ownQuota = quotaIn(own.extraArgs);
   const isHigher = ownQuota > Number(shared[quotaFlag] ?? Number.POSITIVE_INFINITY);
   const counting = Object.entries(shared).filter(([flag]) => flag !== quotaFlag || !isHigher);
@@ -36,12 +36,12 @@ function quotaIn(args: readonly string[]): number {
  * Returns warnings about local options that cluster-wide settings override. The local flag values
  * are omitted, because they may be secrets.
  */
-export function unheeded(
+export function overriddenOptionWarnings(
   own: Extra & { readonly version: string | null },
   { flags, version }: Pick<EtcdSettings, 'flags' | 'version'> = { flags: {} },
 ): readonly string[] {
   const given = parseExtraArguments(own.extraArgs).flags;
-  const counting = parseExtraArguments(withShared(own, flags).extraArgs).flags;
+  const counting = parseExtraArguments(withClusterSettings(own, flags).extraArgs).flags;
   const sentences = Object.entries(flags).flatMap(([flag, shared]) => {
     const before = given.findLast((one) => one.flag === flag);
     const isHeeded = counting.findLast((one) => one.flag === flag)?.value === before?.value;

@@ -1,10 +1,10 @@
-import { ordersIn } from '../../../machines/cluster-orders.ts';
+import { desiredStateIn } from '../../../machines/cluster-orders.ts';
 import type { Member, MemberId, MemberList } from '../../../machines/facts.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import type {
   ClusterEvidence,
   MembershipChange,
-  RaftLooks,
+  RaftProgressPair,
 } from '../../../machines/membership/evidence.ts';
 import { refuseChange } from '../../../machines/membership/refuse-change.ts';
 import { whyNoAddition } from '../../../machines/membership/refuse-hazard.ts';
@@ -74,7 +74,7 @@ export function replaceMember(
 }
 
 async function applyChange(change: MembershipChange, work: LockedWork): Promise<ChangeOutcome> {
-  const { leader, ...observed } = await observe(work, { asksRaft: restsOnSilence(change) });
+  const { leader, ...observed } = await observe(work, { asksRaft: assumesMemberIsDead(change) });
   const evidence = {
     ...observed.evidence,
     ...(await askCloud(change, observed.evidence, work)),
@@ -106,7 +106,7 @@ function explained(problem: unknown, change: MembershipChange, evidence: Cluster
  * Returns true if the change would be wrong for a live member, so the leader must confirm that it
  * is dead. A stale learner is removed even if it is alive.
  */
-export function restsOnSilence(change: MembershipChange): boolean {
+export function assumesMemberIsDead(change: MembershipChange): boolean {
   if (change.kind === 'move') return change.isUnheard;
   return change.kind === 'remove' && change.ground.kind !== 'staleLearner';
 }
@@ -158,7 +158,7 @@ export async function observe(
   const asked = { signal: bounds.signal, timeoutMs: answerTimeoutMs };
   const { statuses, found } = await askMembers(list, deps.endpoints, asked);
   const leader = found.get(leaderStatus(statuses)?.memberId ?? '');
-  const raft = asksRaft && leader ? await lookAtRaft(leader, { deps, lock, bounds }) : null;
+  const raft = asksRaft && leader ? await sampleRaftProgress(leader, { deps, lock, bounds }) : null;
   const peers = deps.peers();
   const size = sizeOfCluster({ clusterId: list.clusterId, record: lock.size }, peers);
   const evidence = {
@@ -167,7 +167,7 @@ export async function observe(
     raft,
     peers,
     ...(deps.place && { places: [...peers, deps.place] }),
-    ...ordersIn(size ?? deps),
+    ...desiredStateIn(size ?? deps),
     isLocked: lock.leaseId !== null,
     removedLastHour: lock.removedLastHour,
     unfinishedAdditions: lock.unfinishedAdditions,
@@ -181,12 +181,12 @@ export async function observe(
  * live member has it by the second read, one election timeout later. Null if the leader fails to
  * answer.
  */
-async function lookAtRaft(
+async function sampleRaftProgress(
   leader: EtcdEndpoint,
   { deps, lock, bounds }: LockedWork<ClusterDeps>,
-): Promise<RaftLooks | null> {
+): Promise<RaftProgressPair | null> {
   try {
-    if (lock.leaseId === null) await writeNothing(deps.endpoint, bounds);
+    if (lock.leaseId === null) await appendNoOpEntry(deps.endpoint, bounds);
     const first = await leader.raftProgress(bounds);
     await pause(betweenLooksMs, deps.clock, bounds.signal);
     return { first, second: await leader.raftProgress(bounds) };
@@ -196,7 +196,10 @@ async function lookAtRaft(
 }
 
 /** Revokes a nonexistent lease, which adds a raft entry even if the database is full. */
-async function writeNothing(endpoint: EtcdEndpoint, bounds: LockedWork['bounds']): Promise<void> {
+async function appendNoOpEntry(
+  endpoint: EtcdEndpoint,
+  bounds: LockedWork['bounds'],
+): Promise<void> {
   await endpoint.revokeLease('1', bounds).catch((problem) => {
     if (!(problem instanceof EtcdFault) || problem.code !== 'not-found') throw problem;
   });

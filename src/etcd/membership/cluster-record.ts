@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { ClusterRecord } from '../../../machines/facts.ts';
-import { fieldsOfLater } from '../../errors/fields-of-later.ts';
+import { unknownStoredFields } from '../../errors/fields-of-later.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue } from '../client/endpoint.ts';
@@ -58,7 +58,7 @@ const clusterRecordSchema = z.object({
  * Returns the cluster's earlier actual and desired sizes, other than `size`. Empty if there are
  * none.
  */
-export function withFormer(
+export function withFormerSizes(
   size: number,
   { requiredSize, wantedSize, formerSizes = [] }: Partial<ClusterRecord>,
 ): Pick<ClusterRecord, 'formerSizes'> {
@@ -128,7 +128,7 @@ export async function renewClusterRecord(
 
 /** Serializes an update of the record, keeping fields that a newer e2d wrote. */
 export function nextRecord(record: ClusterRecord, before = ''): string {
-  return JSON.stringify({ ...fieldsOfLater(before, clusterRecordSchema), ...record });
+  return JSON.stringify({ ...unknownStoredFields(before, clusterRecordSchema), ...record });
 }
 
 /** Parses a cluster record. Null for an invalid value, which counts as missing and is replaced. */

@@ -18,7 +18,7 @@ export interface EtcdCluster {
  * If the local member is the leader, transfers leadership to the healthy voter with the longest
  * log, excluding `passedBy`.
  */
-export async function handOverOwn(
+export async function transferOwnLeadership(
   { own, endpoints }: EtcdCluster,
   passedBy: readonly MemberId[],
   signal: AbortSignal,
@@ -36,16 +36,16 @@ export async function handOverOwn(
 }
 
 /** The member list and the members' statuses. */
-export type ClusterSight = MemberList & MemberAnswers;
+export type ClusterObservation = MemberList & MemberAnswers;
 
 /**
  * Gets the member list from the local member, and the status of every member on it. Without quorum,
  * or on a learner, it uses the local list, which is enough to tell who is unreachable.
  */
-export async function lookAtCluster(
+export async function probeCluster(
   { own, endpoints }: EtcdCluster,
   signal: AbortSignal,
-): Promise<ClusterSight> {
+): Promise<ClusterObservation> {
   const bounds = { signal, timeoutMs: 3_000 };
   const list = await own
     .memberList(bounds)
@@ -55,7 +55,7 @@ export async function lookAtCluster(
 
 /** A leadership transfer request, with the observation that it is based on. */
 export interface HandOver {
-  readonly seen: ClusterSight;
+  readonly seen: ClusterObservation;
   readonly from: MemberId;
   readonly to: MemberId;
 }

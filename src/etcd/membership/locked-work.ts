@@ -6,7 +6,7 @@ import type { MembershipPolicy } from '../../../machines/membership/evidence.ts'
 import type { Place } from '../../../machines/membership/zones.ts';
 import type { Timers } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
-import { startLooking } from '../../clock/keep-looking.ts';
+import { startPolling } from '../../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
 import { EtcdFault, faultOf } from '../client/etcd-fault.ts';
@@ -145,7 +145,7 @@ async function whileHeld<T>(
     );
   };
   await renew();
-  const renewals = startLooking(renewAgain, { clock, firstAfterMs: renewEveryMs });
+  const renewals = startPolling(renewAgain, { clock, firstAfterMs: renewEveryMs });
   try {
     return await work();
   } finally {

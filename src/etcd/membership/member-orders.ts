@@ -8,7 +8,7 @@ import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue, Revision } from '../client/endpoint.ts';
 import { EtcdFault } from '../client/etcd-fault.ts';
-import { nextRecord, parseClusterRecord, withFormer } from './cluster-record.ts';
+import { nextRecord, parseClusterRecord, withFormerSizes } from './cluster-record.ts';
 import { clusterRecordKey, ordersKey } from './keys.ts';
 
 const told = z.string().min(1).regex(namePattern);
@@ -73,7 +73,7 @@ export interface SizeOrder extends Asked {
  * Refuses a request if another one was made after its preview. The record's edition cannot tell
  * that, because it also changes when e2d completes an earlier request.
  */
-function refuseUnseen(current: OrderedMembers, seen = current): void {
+function refuseStalePreview(current: OrderedMembers, seen = current): void {
   if (latestRequest(current) === latestRequest(seen)) return;
   throw new E2dError('The desired state of the cluster changed after this preview was made.', {
     code: 'E2D_SUPERSEDED',
@@ -96,13 +96,13 @@ export function orderSize(
   bounds: CallOptions,
 ): Promise<OrderedMembers> {
   return change(endpoint, bounds, ({ record, orders }) => {
-    refuseUnseen({ record, orders }, seen);
+    refuseStalePreview({ record, orders }, seen);
     const from = record.requiredSize;
     const what = `from ${from} to ${size} members`;
     const order = { by, at: at.toISOString(), what, outcome: 'under way' } as const;
     return {
       // Set even if it equals the old size, because members may have joined or left meanwhile.
-      record: { ...record, ...withFormer(from, record), wantedSize: size },
+      record: { ...record, ...withFormerSizes(from, record), wantedSize: size },
       orders: [...ended(orders, { at, how: 'replaced' }), order],
     };
   });
@@ -118,7 +118,7 @@ export function writeSizeReached(
     const { wantedSize, ...record } = found.record;
     if (wantedSize !== size) return found;
     return {
-      record: { ...record, requiredSize: size, ...withFormer(size, record) },
+      record: { ...record, requiredSize: size, ...withFormerSizes(size, record) },
       orders: ended(found.orders, { at, how: 'reached' }),
     };
   });
@@ -205,7 +205,7 @@ export async function orderDeparture(
   const isOver = ({ id, mayReturn }: LeavingMember) =>
     mayReturn === true && !members.some((one) => one.id === id);
   return change(endpoint, bounds, ({ record: { leaving = [], ...record }, orders }) => {
-    refuseUnseen({ record, orders }, seen);
+    refuseStalePreview({ record, orders }, seen);
     const others = leaving.filter((one) => one.id !== member.id && !isOver(one));
     const now = isOff ? others : [...others, member].slice(-mostLeaving);
     const what = isOff

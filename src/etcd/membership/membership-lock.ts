@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { ClusterOrders } from '../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../machines/cluster-orders.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import type { Pause } from '../../../machines/pause-facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
@@ -55,7 +55,7 @@ export interface MembershipLock {
   readonly replacements: readonly CountedReplacement[];
   readonly unfinishedAdditions: readonly string[];
   /** The size from the cluster record, with the record's revision. Null if there is no record. */
-  readonly size: (ClusterOrders & { readonly modRevision: Revision }) | null;
+  readonly size: (ClusterDesiredState & { readonly modRevision: Revision }) | null;
   /** Set while the cluster is paused. No member is then changed or restarted under the lock. */
   readonly pause?: Pause;
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { ordersIn } from '../../../machines/cluster-orders.ts';
+import { desiredStateIn } from '../../../machines/cluster-orders.ts';
 import type { Pause } from '../../../machines/pause-facts.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
@@ -19,7 +19,7 @@ export function parsePause(value: string): Pause {
 /**
  * A new leader resets every lease to its full TTL, so the end of a pause is read again this often.
  */
-const endCountsMs = 60_000;
+const pauseEndRefreshMs = 60_000;
 
 /** The operator's desired state for the cluster, from one read through the quorum. */
 export type Wanted = Pick<OwnProbe, 'pause' | 'size'>;
@@ -28,7 +28,7 @@ export type Wanted = Pick<OwnProbe, 'pause' | 'size'>;
  * Returns a function that reads the pause state and the desired size through the quorum. It reads
  * the end time of a pause only occasionally.
  */
-export function wantedReader(
+export function desiredStateReader(
   endpoint: EtcdEndpoint,
   now: () => number,
 ): (bounds: CallOptions) => Promise<Wanted> {
@@ -37,12 +37,14 @@ export function wantedReader(
     const { found } = await endpoint.transact({ conditions: [], success: read }, bounds);
     const [[pair] = [], [recorded] = []] = found;
     const record = recorded === undefined ? null : parseClusterRecord(recorded);
-    const size = record === null ? {} : { size: { lineage: record.lineage, ...ordersIn(record) } };
+    const size =
+      record === null ? {} : { size: { lineage: record.lineage, ...desiredStateIn(record) } };
     if (pair === undefined) return size;
     const askedMs = now();
     const isKnown =
       known.revision === pair.modRevision &&
-      askedMs < Math.min(known.askedMs + endCountsMs, known.untilMs ?? Number.POSITIVE_INFINITY);
+      askedMs <
+        Math.min(known.askedMs + pauseEndRefreshMs, known.untilMs ?? Number.POSITIVE_INFINITY);
     if (!isKnown) {
       const leftMs = await timeLeftMs(endpoint, pair, bounds);
       const untilMs = leftMs === null ? null : Math.round(now() + leftMs);

@@ -1,9 +1,9 @@
 import type { ClusterRecord, PinnedSnapshot } from '../../../machines/facts.ts';
 import { ancestorsBefore } from '../../../machines/lifecycle/ancestry.ts';
-import { settingsAnew } from '../../../machines/rolling-restart/next-settings.ts';
+import { settingsAfterRestore } from '../../../machines/rolling-restart/next-settings.ts';
 import type { CallOptions, Condition, EtcdEndpoint, Operation } from '../client/endpoint.ts';
 import { EtcdFault } from '../client/etcd-fault.ts';
-import { parseClusterRecord, withFormer } from './cluster-record.ts';
+import { parseClusterRecord, withFormerSizes } from './cluster-record.ts';
 import { clusterRecordKey, ordersKey, snapshotMarkerKey, volatilePrefix } from './keys.ts';
 import { ordersAfterRestore } from './member-orders.ts';
 
@@ -48,8 +48,8 @@ export async function writeRestoredRecord(
     lineage: record.lineage,
     requiredSize: record.requiredSize,
     parent,
-    ...withFormer(record.requiredSize, known ?? {}),
-    ...settingsAnew(known?.settings, restored.copy),
+    ...withFormerSizes(record.requiredSize, known ?? {}),
+    ...settingsAfterRestore(known?.settings, restored.copy),
     ...(ancestors.length === 0 ? {} : { ancestors }),
   };
   const condition: Condition =

@@ -1,5 +1,5 @@
 import type { Alarm, CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
-import { isForUsers, toEtcdFault } from '../client/etcd-fault.ts';
+import { isEtcdAuthError, toEtcdFault } from '../client/etcd-fault.ts';
 
 /**
  * While the `corrupt` alarm is raised, all members reject writes from the same log entry onward.
@@ -9,7 +9,7 @@ import { isForUsers, toEtcdFault } from '../client/etcd-fault.ts';
 const shutOut: Alarm = { memberId: 'e2dc105ed', kind: 'corrupt' };
 
 /** Returns the kind of an alarm, or `shut-out` if e2d raised it to lock clients out. */
-export function alarmSeen({ memberId, kind }: Alarm): string {
+export function alarmKindOf({ memberId, kind }: Alarm): string {
   return kind === shutOut.kind && memberId === shutOut.memberId ? 'shut-out' : kind;
 }
 
@@ -25,12 +25,12 @@ export function readmitClients(endpoint: EtcdEndpoint, options?: CallOptions): P
  * Returns why clients must not be locked out now for a copy of all keys, as a clause. Null if there
  * is no blocker.
  */
-export async function obstacleToCopy(
+export async function blockerToCopy(
   endpoint: Pick<EtcdEndpoint, 'status' | 'usersMark'>,
   options?: CallOptions,
 ): Promise<string | null> {
   const users = await endpoint.usersMark(options).catch((problem: unknown) => {
-    if (isForUsers(toEtcdFault(problem))) return demanded;
+    if (isEtcdAuthError(toEtcdFault(problem))) return demanded;
     throw problem;
   });
   if (users?.endsWith(demanded)) {

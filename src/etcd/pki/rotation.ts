@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { rotationPhases } from '../../../machines/certificates/progress.ts';
 import { namePattern } from '../../errors/shown.ts';
-import { isWarranted } from './warrant.ts';
+import { isSignedByOldCa } from './warrant.ts';
 
 /** A CA. Nodes add it to their trusted CAs, and find it there by its fingerprint. */
 const authoritySchema = z
@@ -23,13 +23,13 @@ export const rotationSchema = z
     phase: z.enum(rotationPhases),
     old: authoritySchema,
     new: authoritySchema,
-    /** The signature from `warrantFor`. */
+    /** The signature from `signRotation`. */
     warrant: z.string().max(4_096),
     /** RFC 3339, like all timestamps below. */
     beganAt: z.string(),
     phaseBeganAt: z.string(),
   })
-  .refine(isWarranted);
+  .refine(isSignedByOldCa);
 /** A CA rotation, as all nodes see it. It contains no private keys. */
 export type Rotation = Readonly<z.infer<typeof rotationSchema>>;
 

@@ -13,11 +13,11 @@ interface Warranted {
  * write access to etcd or a certificate from the old CA is not enough. `key` is the old CA's
  * private key in PEM.
  */
-export function warrantFor(change: Warranted, key: string): string {
+export function signRotation(change: Warranted, key: string): string {
   return signed(textOf(change), key);
 }
 
-export function isWarranted(change: Warranted & { readonly warrant: string }): boolean {
+export function isSignedByOldCa(change: Warranted & { readonly warrant: string }): boolean {
   try {
     const { publicKey } = new X509Certificate(change.old.certificate);
     return isSigned(textOf(change), change.warrant, publicKey);

@@ -1,9 +1,9 @@
 import { type Observable, of, type SchedulerLike } from 'rxjs';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
-import { faultOf, isForUsers, toEtcdFault } from '../client/etcd-fault.ts';
-import { wantedReader } from '../membership/pause.ts';
-import { alarmSeen } from '../membership/shut-out.ts';
+import { faultOf, isEtcdAuthError, toEtcdFault } from '../client/etcd-fault.ts';
+import { desiredStateReader } from '../membership/pause.ts';
+import { alarmKindOf } from '../membership/shut-out.ts';
 import { abortable$, repeatProbe$ } from './repeat-probe.ts';
 
 /** A probe result, and when it completed on this node's monotonic clock. */
@@ -27,7 +27,7 @@ export function probeOwn$(
 ): Observable<TimedProbe> {
   const cadence = { everyMs$: of(intervalMs), scheduler: timing.scheduler };
   const { timeoutMs, now } = timing;
-  const readWanted = wantedReader(endpoint, now);
+  const readWanted = desiredStateReader(endpoint, now);
   const probe = (signal: AbortSignal) =>
     probeOwn(endpoint, { bounds: { timeoutMs, signal }, now, readWanted });
   return repeatProbe$(cadence, () => abortable$(probe));
@@ -36,7 +36,7 @@ export function probeOwn$(
 interface ProbeParts {
   readonly bounds: CallOptions;
   readonly now: () => number;
-  readonly readWanted: ReturnType<typeof wantedReader>;
+  readonly readWanted: ReturnType<typeof desiredStateReader>;
 }
 
 async function probeOwn(
@@ -51,7 +51,7 @@ async function probeOwn(
     endpoint.serializableRead(bounds).then(() => 'ok' as const, faultOf),
     endpoint.status(bounds).catch(faultOf),
   ]);
-  const alarms = 'alarms' in status ? status.alarms.map(alarmSeen) : [];
+  const alarms = 'alarms' in status ? status.alarms.map(alarmKindOf) : [];
   return { atMs: now(), probe: { ...throughQuorum, serializable, status, alarms } };
 }
 
@@ -61,7 +61,7 @@ async function probeOwn(
  */
 function unlessRefused(problem: unknown): Pick<OwnProbe, 'linearizable' | 'pauseIsHidden'> {
   const fault = toEtcdFault(problem);
-  return isForUsers(fault)
+  return isEtcdAuthError(fault)
     ? { linearizable: 'ok', pauseIsHidden: true }
     : { linearizable: fault.fault() };
 }

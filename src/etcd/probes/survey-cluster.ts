@@ -8,18 +8,28 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
-import type { ClusterAnswer, ClusterId, ClusterSketch, Heir } from '../../../machines/facts.ts';
-import { wasGivenUpFor } from '../../../machines/lifecycle/ancestry.ts';
+import type {
+  ClusterAnswer,
+  ClusterId,
+  ClusterSummary,
+  ReplacementCluster,
+} from '../../../machines/facts.ts';
+import { wasDiscardedFor } from '../../../machines/lifecycle/ancestry.ts';
 import {
   chooseCluster,
-  mayBeOfAnother,
+  mayBelongToOtherCluster,
   type Seeker,
   type SeenCluster,
 } from '../../../machines/lifecycle/choose-cluster.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import type { CallOptions } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
-import { EtcdFault, isDistrust, isForUsers, toEtcdFault } from '../client/etcd-fault.ts';
+import {
+  EtcdFault,
+  isCertificateError,
+  isEtcdAuthError,
+  toEtcdFault,
+} from '../client/etcd-fault.ts';
 import { readClusterRecord } from '../membership/cluster-record.ts';
 import { askMembers } from '../membership/member-statuses.ts';
 import { abortable$ } from './repeat-probe.ts';
@@ -58,15 +68,15 @@ export async function surveyCluster(
       throw new EtcdFault('wrong-cluster', sentence);
     } catch (problem) {
       const fault = toEtcdFault(problem);
-      if (isDistrust(fault)) distrusted.push(clientUrl);
-      if (isForUsers(fault)) refused.push(clientUrl);
+      if (isCertificateError(fault)) distrusted.push(clientUrl);
+      if (isEtcdAuthError(fault)) refused.push(clientUrl);
       throw fault;
     }
   };
   const firsts = claimedClusters(targets).map((claimed) =>
     Promise.any(targets.filter(({ clusterId }) => clusterId === claimed).map(ask)).catch(() => []),
   );
-  const heir = findHeir(targets, { endpoints, seeker }, bounds);
+  const heir = findSuccessorCluster(targets, { endpoints, seeker }, bounds);
   const seen = distinct((await Promise.all(firsts)).flat());
   const chosen = chooseCluster(seen, seeker);
   const [cluster, ...others] = chosen;
@@ -88,12 +98,13 @@ export async function surveyCluster(
     id === null || seen.some(({ clusterId }) => clusterId === id) ? [] : [id],
   );
   const { clusterId, members, record } = cluster;
-  if (mayBeOfAnother(cluster, seeker, silent)) return { kind: 'silent', candidate: clusterId };
+  if (mayBelongToOtherCluster(cluster, seeker, silent))
+    return { kind: 'silent', candidate: clusterId };
   const { statuses } = await askMembers(cluster, endpoints, bounds);
   return { kind: 'answers', clusterId, members, answering: Object.keys(statuses), record };
 }
 
-function sketchOf({ clusterId, members, record }: SeenCluster): ClusterSketch {
+function sketchOf({ clusterId, members, record }: SeenCluster): ClusterSummary {
   const names = members.map(memberName);
   return { clusterId, requiredSize: record?.requiredSize ?? null, names };
 }
@@ -110,18 +121,18 @@ function distinct(clusters: readonly SeenCluster[]): readonly SeenCluster[] {
  * S15: reads the local records of other clusters' members, even without quorum. An operator may
  * have replaced the seeker's cluster with theirs.
  */
-async function findHeir(
+async function findSuccessorCluster(
   targets: readonly SurveyTarget[],
   { endpoints, seeker }: SurveyParts,
   bounds: CallOptions,
-): Promise<Heir | null> {
+): Promise<ReplacementCluster | null> {
   if (seeker.clusterId === null) return null;
   const others = targets.filter(
     ({ clusterId }) => clusterId !== null && clusterId !== seeker.clusterId,
   );
-  const ask = async ({ clientUrl, clusterId }: SurveyTarget): Promise<Heir> => {
+  const ask = async ({ clientUrl, clusterId }: SurveyTarget): Promise<ReplacementCluster> => {
     const heir = await askCluster(clientUrl, endpoints, { ...bounds, linearizable: false });
-    const isIt = heir.clusterId === clusterId && wasGivenUpFor(heir.record, seeker.lineage);
+    const isIt = heir.clusterId === clusterId && wasDiscardedFor(heir.record, seeker.lineage);
     return isIt ? heir : Promise.reject(new Error(`${clientUrl} took nobody's place`));
   };
   return Promise.any(others.map(ask)).catch(() => null);
@@ -131,7 +142,7 @@ async function askCluster(
   clientUrl: string,
   endpoints: EndpointPool,
   bounds: CallOptions & { readonly linearizable?: boolean },
-): Promise<Heir> {
+): Promise<ReplacementCluster> {
   const endpoint = endpoints.at(clientUrl);
   const [list, record] = await Promise.all([
     endpoint.memberList(bounds),

@@ -1,8 +1,8 @@
 import type { EtcdExitKind, EtcdExitReason } from '../../../machines/exit-facts.ts';
 import {
   differingHashes,
+  type ExitLogLine,
   faultsIn,
-  type LastWord,
   lastError,
   lastWords,
   stoppedBySignal,
@@ -31,12 +31,12 @@ const diskFull: EtcdExitReason = {
   kind: 'disk-full',
   sentence: 'The disk that holds the data dir is full; etcd starts again once there is room.',
 };
-const noRoom = /no space left on device|disk quota exceeded/;
+const diskFullPattern = /no space left on device|disk quota exceeded/;
 /**
  * Errors from the OS, and SIGBUS from an unreadable memory-mapped file. They do not prove that the
  * data is damaged. A truncated database causes them too, but is detected before the next start.
  */
-const ofSystem =
+const systemErrorPattern =
   /input\/output error|no locks available|too many open files|cannot allocate memory|resource temporarily unavailable|stale (?:NFS )?file handle|transport endpoint|connection timed out|signal SIGBUS/i;
 
 /** The first match wins. Each pattern comes from real output of etcd 3.4, 3.5 and 3.6. */
@@ -53,7 +53,7 @@ const rules: readonly Rule[] = [
   },
   {
     ...diskFull,
-    pattern: noRoom,
+    pattern: diskFullPattern,
   },
   {
     kind: 'port-taken',
@@ -195,7 +195,7 @@ function reasonOfExit(
 ): LoggedExitReason {
   const words = lastWords(logTail);
   if (signal !== null && !orderlySignals.has(signal)) return killed(signal);
-  const told = ruledReason(words, logTail);
+  const told = matchExitRules(words, logTail);
   if (told !== null) return told;
   const unknown = code === null && signal === null;
   if (code === 0 || signal !== null || (unknown && stoppedBySignal(logTail))) return stopped();
@@ -214,7 +214,7 @@ function reasonOfExit(
 }
 
 /** Fatal lines take precedence: they say why etcd exited, and the others only what led to it. */
-function ruledReason(words: readonly LastWord[], logTail: string): LoggedExitReason | null {
+function matchExitRules(words: readonly ExitLogLine[], logTail: string): LoggedExitReason | null {
   const fatal = words.filter((word) => word.fatal);
   const farewell = [...fatal.map(({ text }) => text), ...faultsIn(logTail)].join('\n');
   for (const considered of [fatal, words]) {
@@ -224,9 +224,9 @@ function ruledReason(words: readonly LastWord[], logTail: string): LoggedExitRea
         if (match === null || rule.isRefuted?.(logTail)) continue;
         // On a full disk, etcd leaves the end of its WAL half written, and needs space to repair
         // it.
-        const isForRoom = rule.kind === 'corrupt-data' && noRoom.test(logTail);
+        const isForRoom = rule.kind === 'corrupt-data' && diskFullPattern.test(logTail);
         const reason = isForRoom ? diskFull : reasonOf(rule, match);
-        const mayPass = reason.kind === 'corrupt-data' && ofSystem.test(farewell);
+        const mayPass = reason.kind === 'corrupt-data' && systemErrorPattern.test(farewell);
         return { ...reason, ...(mayPass && { mayPass }), evidence: shortened(withoutValues(text)) };
       }
     }

@@ -3,7 +3,7 @@ import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { harmless } from '../../errors/shown.ts';
 
 /** A line of etcd's log that may explain its exit. */
-export interface LastWord {
+export interface ExitLogLine {
   /** The message, error and other fields as one line, for matching and for display. */
   readonly text: string;
   readonly fatal: boolean;
@@ -23,7 +23,7 @@ const farewells = new Set([
 ]);
 
 /** How fatal lines from the Go runtime and the flag parser begin. The usage text is not matched. */
-const plainFarewell =
+const plainExitLine =
   /^(?:panic: |fatal error: |unexpected fault |flag |invalid (?:boolean )?value |SIG[A-Z]+: )/;
 const fatalLevels = new Set(['fatal', 'panic', 'dpanic']);
 const maxTextLength = 4000;
@@ -31,7 +31,7 @@ const maxTextLength = 4000;
 /**
  * Returns the lines that may explain an exit, oldest first, preceded by the origin of any panic.
  */
-export function lastWords(tail: string): readonly LastWord[] {
+export function lastWords(tail: string): readonly ExitLogLine[] {
   const words = tail
     .split('\n')
     .map(wordOf)
@@ -67,7 +67,7 @@ export function lastError(tail: string): string | null {
   return last === undefined ? null : withoutValues(harmless(last.text));
 }
 
-function errorOf(line: string): LastWord | null {
+function errorOf(line: string): ExitLogLine | null {
   if (!line.startsWith('{')) return wordOf(line);
   const parsed = logLine.safeParse(jsonOrNull(line));
   if (!parsed.success) return null;
@@ -105,9 +105,9 @@ export function differingHashes(tail: string): readonly number[] {
     });
 }
 
-function wordOf(line: string): LastWord | null {
+function wordOf(line: string): ExitLogLine | null {
   if (!line.startsWith('{')) {
-    return plainFarewell.test(line)
+    return plainExitLine.test(line)
       ? { text: harmless(line.slice(0, maxTextLength)), fatal: true }
       : null;
   }

@@ -48,12 +48,12 @@ function listenerIn(line: string): readonly Listener[] {
 /** Returns true if a listener conflicts with our address. A wildcard on either side always does. */
 function covers({ address }: Listener, own: string): boolean {
   const every = [everyIpv4, everyIpv6];
-  const digits = kernelDigits(own);
+  const digits = kernelHexAddress(own);
   return every.includes(address) || every.includes(digits) || address === digits;
 }
 
 /** Formats an address as the kernel prints it: four-byte words in host byte order. */
-function kernelDigits(address: string): string {
+function kernelHexAddress(address: string): string {
   const bytes = isIPv4(address) ? address.split('.').map(Number) : ipv6Bytes(address);
   const words = Array.from({ length: bytes.length / 4 }, (_, at) =>
     bytes.slice(at * 4, at * 4 + 4),

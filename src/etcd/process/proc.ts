@@ -59,7 +59,7 @@ export async function readCommandLine(pid: number): Promise<readonly string[] | 
     const text = await readFile(`/proc/${pid}/cmdline`, 'utf8');
     return text === '' ? null : text.replace(/\0$/, '').split('\0');
   } catch (error) {
-    if (isOutOfSight(error)) return null;
+    if (isProcessInaccessible(error)) return null;
     throw error;
   }
 }
@@ -89,7 +89,7 @@ export async function readProcessLink(pid: number, link: string): Promise<string
   try {
     return await readlink(`/proc/${pid}/${link}`);
   } catch (error) {
-    if (isOutOfSight(error)) return null;
+    if (isProcessInaccessible(error)) return null;
     throw error;
   }
 }
@@ -116,7 +116,7 @@ export async function* commandLines(): AsyncGenerator<{ pid: number; args: reado
   }
 }
 
-function isOutOfSight(error: unknown): boolean {
+function isProcessInaccessible(error: unknown): boolean {
   const code = (error as NodeJS.ErrnoException).code ?? '';
   return ['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(code);
 }

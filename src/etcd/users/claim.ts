@@ -21,7 +21,11 @@ export function isProven(claim: Claim, proof: string | undefined, serverKey: Key
 }
 
 /** Returns true if the claim was signed with this private key (PEM). */
-export function isProvenBy(claim: Claim, proof: string | undefined, key: Buffer | string): boolean {
+export function isClaimSignedBy(
+  claim: Claim,
+  proof: string | undefined,
+  key: Buffer | string,
+): boolean {
   return isProven(claim, proof, createPublicKey(key));
 }
 

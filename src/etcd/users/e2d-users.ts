@@ -5,7 +5,7 @@ import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import { e2dUserKey, e2dUsersPrefix } from '../membership/keys.ts';
-import { isProven, isProvenBy, proofOf } from './claim.ts';
+import { isClaimSignedBy, isProven, proofOf } from './claim.ts';
 
 const name = z.string().regex(namePattern);
 /** An entry is only a claim, because any etcd user with access to this key can write it. */
@@ -36,7 +36,7 @@ export async function registerE2dUser(
     jsonOrNull((await endpoint.get(key, bounds))?.value ?? ''),
   ).data;
   const isSame = there?.user === user && there.node === node;
-  if (isSame && isProvenBy(claim, there.proof, serverKey)) return false;
+  if (isSame && isClaimSignedBy(claim, there.proof, serverKey)) return false;
   const entry = { user, node, proof: proofOf(claim, serverKey) };
   await endpoint.put(key, JSON.stringify(entry), bounds);
   return true;
@@ -46,7 +46,7 @@ export async function registerE2dUser(
 export type ServerKeyAt = (clientUrl: string) => Promise<KeyObject>;
 
 /** Returns the claimed users that the member's own server has signed, by member id. */
-export async function provenE2dUsers(
+export async function verifiedE2dUsers(
   endpoint: EtcdEndpoint,
   {
     members,

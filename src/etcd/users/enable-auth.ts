@@ -2,7 +2,7 @@ import type { Member } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import { faultOf } from '../client/etcd-fault.ts';
-import { type E2dUser, provenE2dUsers, type ServerKeyAt } from './e2d-users.ts';
+import { type E2dUser, type ServerKeyAt, verifiedE2dUsers } from './e2d-users.ts';
 import { ensureUsers, type OnStep, rootUser } from './ensure-users.ts';
 import type { UserAdmin } from './user-admin.ts';
 
@@ -38,10 +38,10 @@ export interface EnabledAuth {
  */
 export async function enableAuth(request: EnableAuth): Promise<EnabledAuth> {
   const { endpoint, admin, ownUser, moreUsers, bounds, onStep } = request;
-  refuse(namesUnfit([ownUser, ...moreUsers]));
+  refuse(unusableUserNames([ownUser, ...moreUsers]));
   const { members } = await endpoint.memberList(bounds);
   const wasEnabled = await admin.isEnabled(bounds);
-  const known = await provenE2dUsers(endpoint, { ...request, members });
+  const known = await verifiedE2dUsers(endpoint, { ...request, members });
   if (!wasEnabled) refuse(await dangers(members, known, request));
   const told = members.flatMap(({ id }) => known.get(id)?.user ?? []);
   const e2dUsers = [...new Set([ownUser, ...told, ...moreUsers])].sort();
@@ -50,13 +50,13 @@ export async function enableAuth(request: EnableAuth): Promise<EnabledAuth> {
     onStep('having etcd answer its users only');
     await admin.enable(bounds);
   }
-  await endpoint.get(ownProof, bounds);
+  await endpoint.get(accessCheckKey, bounds);
   await endpoint.status(bounds);
   return { wasEnabled, e2dUsers };
 }
 
 /** A key that e2d may read. It need not exist. */
-const ownProof = '/_e2d/cluster';
+const accessCheckKey = '/_e2d/cluster';
 
 async function dangers(
   members: readonly Member[],
@@ -65,19 +65,21 @@ async function dangers(
 ): Promise<readonly string[]> {
   const untold = members.filter(({ id }) => !known.has(id));
   const found = [
-    ...(request.moreUsers.length > 0 ? [] : untold.map(untoldSentence)),
-    ...namesUnfit([...known.values()].map(({ user }) => user)),
+    ...(request.moreUsers.length > 0 ? [] : untold.map(unregisteredUserMessage)),
+    ...unusableUserNames([...known.values()].map(({ user }) => user)),
   ];
-  const doors = await Promise.all(members.map((member) => openDoor(member, request)));
+  const doors = await Promise.all(
+    members.map((member) => anonymousAccessProblems(member, request)),
+  );
   return [...found, ...doors.flat()];
 }
 
-function untoldSentence({ name, id }: Member): string {
+function unregisteredUserMessage({ name, id }: Member): string {
   const who = name === '' ? id : name;
   return `The e2d of member ${who} has not told which certificate it shows, or not proven it: it would be locked out. Have it run there, or name the CN with --e2d-user.`;
 }
 
-function namesUnfit(users: readonly string[]): readonly string[] {
+function unusableUserNames(users: readonly string[]): readonly string[] {
   return [...new Set(users)].flatMap((user) => {
     if (user === '') return ['A certificate of e2d has no CN, so that its e2d would be nobody.'];
     if (user !== rootUser) return [];
@@ -89,7 +91,7 @@ function namesUnfit(users: readonly string[]): readonly string[] {
  * Returns the reasons why a member may accept clients without a certificate, whom etcd could not
  * identify.
  */
-async function openDoor(
+async function anonymousAccessProblems(
   { name, clientUrls }: Member,
   { asE2d, asStranger, hasJsonGateway, bounds }: EnableAuth,
 ): Promise<readonly string[]> {
@@ -106,13 +108,13 @@ async function openDoor(
   );
   return seen.flatMap(({ url, isAwake, isOpen, hasGateway }) => {
     if (isOpen) return [`Member ${name} asks for no certificate at ${url}.`];
-    if (hasGateway) return [gatewaySentence(name, url)];
+    if (hasGateway) return [jsonGatewayMessage(name, url)];
     if (isAwake) return [];
     return [`Member ${name} does not answer at ${url}, so that it is not seen whom it lets in.`];
   });
 }
 
-function gatewaySentence(name: string, url: string): string {
+function jsonGatewayMessage(name: string, url: string): string {
   return `Member ${name} answers JSON at ${url}, and would lend the rights of its own certificate to those without a CN: start its etcd again, without --enable-grpc-gateway among the --etcd-extra-args.`;
 }
 

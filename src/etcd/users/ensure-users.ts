@@ -47,7 +47,7 @@ async function ensureRole(
   const known = await admin.permissionsOf(role, bounds);
   if (known === null) {
     onStep(`adding the role ${role}`);
-    await admin.addRole(role, bounds).catch(unlessThere);
+    await admin.addRole(role, bounds).catch(ignoreAlreadyExists);
   }
   if (range === null || known?.some((one) => isReadWrite(one, range))) return;
   onStep(`letting the role ${role} read and write the keys that begin with ${range.key}`);
@@ -62,7 +62,7 @@ async function ensureUser(
   const known = await admin.rolesOf(user, bounds);
   if (known === null) {
     onStep(`adding the user ${user}`);
-    await admin.addUser(user, bounds).catch(unlessThere);
+    await admin.addUser(user, bounds).catch(ignoreAlreadyExists);
   }
   for (const role of roles) {
     if (known?.includes(role)) continue;
@@ -72,7 +72,7 @@ async function ensureUser(
 }
 
 /** Ignores an `already-exists` error, which means that a concurrent run was faster. */
-function unlessThere(problem: unknown): void {
+function ignoreAlreadyExists(problem: unknown): void {
   if (toEtcdFault(problem).code !== 'already-exists') throw problem;
 }
 

@@ -1,7 +1,7 @@
 import { textOf } from '../../errors/e2d-error.ts';
 import { Connection, type ConnectionOptions, type Rpc } from '../client/connection.ts';
 import type { CallOptions } from '../client/endpoint.ts';
-import { EtcdFault, isForUsers, toEtcdFault } from '../client/etcd-fault.ts';
+import { EtcdFault, isEtcdAuthError, toEtcdFault } from '../client/etcd-fault.ts';
 import type { KeyRange } from './key-range.ts';
 
 export interface Permission extends KeyRange {
@@ -90,7 +90,7 @@ async function isEnabled(connection: Connection, bounds?: CallOptions): Promise<
   try {
     return (await connection.quorum(({ auth }, call) => auth.authStatus(call), bounds)).enabled;
   } catch (problem) {
-    if (isForUsers(toEtcdFault(problem))) return true;
+    if (isEtcdAuthError(toEtcdFault(problem))) return true;
     if (!textOf(problem).includes('unknown method')) throw problem;
   }
   const nobody = { name: 'e2d asks whether users are demanded', password: '-' };

@@ -9,7 +9,7 @@ import { MAX_PROBLEMS, type WireLimits } from './wire-limits.ts';
 import { problemOf, WireError, type WireProblem } from './wire-problem.ts';
 
 /** The limit on invalid records. Each costs time, and a sender of this many is useless anyway. */
-const MAX_SENSELESS = 1_000;
+const MAX_INVALID_RECORDS = 1_000;
 /** The states in the order of their numbers on the wire. */
 const STATES = ['alive', 'suspect', 'dead', 'left'] as const;
 const HEADER = { Nodes: count, UserStateLen: count, Join: bool } as const;
@@ -98,8 +98,11 @@ export class PushPullReader {
       if (error instanceof WireError && error.neededBytes !== undefined) throw error;
       this.#stepOver(input);
       this.#senseless += 1;
-      if (this.#senseless > MAX_SENSELESS) {
-        throw new WireError('malformed', `more than ${MAX_SENSELESS} records that make no sense`);
+      if (this.#senseless > MAX_INVALID_RECORDS) {
+        throw new WireError(
+          'malformed',
+          `more than ${MAX_INVALID_RECORDS} records that make no sense`,
+        );
       }
       if (this.problems.length < MAX_PROBLEMS) this.problems.push(problemOf(error));
     }

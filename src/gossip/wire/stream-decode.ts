@@ -119,14 +119,14 @@ export class StreamDecoder {
   /** Reads decrypted data, which is complete and may be compressed. */
   #decodeWhole(body: Uint8Array): StreamResult {
     if (body[0] !== MessageType.compress) return this.#readBody(body);
-    return this.#readBody(neverMore(() => this.#inflate(body, 0)));
+    return this.#readBody(withFinalErrors(() => this.#inflate(body, 0)));
   }
 
   /**
    * Reads a complete message whose compression, if any, is undone; it is never compressed twice.
    */
   #readBody(body: Uint8Array): StreamResult {
-    return neverMore(() => messageResult(new StreamMessageReader(0, this.#limits), body));
+    return withFinalErrors(() => messageResult(new StreamMessageReader(0, this.#limits), body));
   }
 
   #needMore(error: unknown): StreamResult {
@@ -156,7 +156,7 @@ function messageResult(reader: StreamMessageReader, bytes: Uint8Array): StreamRe
 }
 
 /** Runs `decode` on complete data, and makes its errors final: more input cannot help there. */
-function neverMore<T>(decode: () => T): T {
+function withFinalErrors<T>(decode: () => T): T {
   try {
     return decode();
   } catch (error) {

@@ -16,7 +16,7 @@ const atOnceMs = 500;
 const learnsForMs = 3_000;
 
 /** The outcome of an action that e2d in observe mode would have taken. */
-export type WishEnd =
+export type IntendedActionEnd =
   /** The other manager did the same, but later. */
   | { readonly kind: 'late' }
   /** The other manager did nothing, and the action became unnecessary. */
@@ -32,7 +32,7 @@ export type Disagreement =
       /** The end of a sentence that begins with "e2d would have". */
       readonly words: string;
       readonly because: string;
-      readonly end: WishEnd & { readonly atMs: number };
+      readonly end: IntendedActionEnd & { readonly atMs: number };
     }
   | {
       /** An action of the other manager that e2d would not have taken. */
@@ -141,7 +141,7 @@ export class Disagreements {
     this.#close(words, { kind: 'lapsed', why: 'there was no more reason to', atMs });
   }
 
-  #close(words: string, end: WishEnd & { readonly atMs: number }): void {
+  #close(words: string, end: IntendedActionEnd & { readonly atMs: number }): void {
     const wish = this.#standing.get(words);
     if (wish === undefined) return;
     this.#standing.delete(words);

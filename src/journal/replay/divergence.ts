@@ -29,7 +29,7 @@ export interface EffectDifference {
 }
 
 /** Describes an effect in a few words, with its reason where it has one. */
-export function effectWords(effect: RecordedEffect | null): string {
+export function describeEffect(effect: RecordedEffect | null): string {
   if (effect === null) return 'none';
   const reason = reasonOf(effect);
   const because = reason === null ? '' : ` (${reason.rule}: ${reason.sentence})`;

@@ -21,7 +21,7 @@ export function eventName({ type }: RecordedEvent): string {
 }
 
 /** Describes an event and its payload in a sentence. */
-export function eventSentence(event: RecordedEvent): string {
+export function describeEvent(event: RecordedEvent): string {
   const words = sentences[event.type];
   if (words !== undefined) return words(event);
   const [, kind, rest = ''] =

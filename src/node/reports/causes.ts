@@ -1,5 +1,5 @@
 import type { NodeContext } from '../../../machines/context.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { crashLoopCount, crashWindowMs, recentCrashes } from '../../../machines/member/crashes.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
 import { quorumOf, votersOf } from '../../../machines/quorum.ts';
@@ -120,7 +120,7 @@ export function waitWithCause(
   const fast = reachable.filter(({ id }) => !slow.some(({ memberId }) => memberId === id));
   const blamed = fast.length < quorumOf(voters.length) ? slow : slow.filter(isNeeded);
   if (blamed.length === 0) return wait;
-  const names = inSeries(blamed.map(({ name }) => name));
+  const names = joinWithAnd(blamed.map(({ name }) => name));
   const sentence = `reads through this node's etcd fail, most likely because of the slow disk of ${names}`;
   return { rule: wait.rule, sentence, command: null };
 }

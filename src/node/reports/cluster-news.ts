@@ -1,6 +1,6 @@
 import {
   isOwnData,
-  parseMomentName,
+  parseRestorePointName,
   parseSnapshotId,
   timeOfName,
   utcSeconds,
@@ -10,33 +10,33 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import type {
   Member,
   MemberId,
+  OperatorRestoreRequest,
   Peer,
   PinnedSnapshot,
-  RestoreOrder,
 } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
 import { leftByOrder } from '../../../machines/membership/size.ts';
 import { isListedAt, quorumOf, votersOf } from '../../../machines/quorum.ts';
 import type { RuleId } from '../../../machines/rules.ts';
-import { lastSnapshotNews } from '../../backup/reports/last-snapshot-news.ts';
+import { finalSnapshotLogEvents } from '../../backup/reports/last-snapshot-news.ts';
 import { changesWarning, wholeSeconds } from '../../backup/reports/snapshot-status.ts';
 import { storeWarning } from '../../backup/reports/store-warning.ts';
-import { failedProof } from '../../backup/snapshots/proof-status.ts';
+import { failedRestoreTestWarning } from '../../backup/snapshots/proof-status.ts';
 import { formatDuration } from '../../config/durations.ts';
-import { controlNews, controlWarning } from '../../control-store/control-news.ts';
-import { databaseNews, roomNews } from '../../defrag/database-news.ts';
-import { defragmentationNews } from '../../defrag/report.ts';
+import { controlLogEvents, controlWarning } from '../../control-store/control-news.ts';
+import { databaseFullLogEvents, freeSpaceLogEvents } from '../../defrag/database-news.ts';
+import { defragmentationLogEvents } from '../../defrag/report.ts';
 import { corruptWarning } from '../../member/corrupt-warning.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
 import type { News } from '../../runtime/news.ts';
-import { shutdownNews } from '../../shutdown/shutdown-news.ts';
-import { tlsObstacle, tlsProgress } from '../../tls-migration/report.ts';
+import { shutdownLogEvents } from '../../shutdown/shutdown-news.ts';
+import { tlsMigrationBlocker, tlsProgress } from '../../tls-migration/report.ts';
 import { keptWarning } from './kept-warning.ts';
-import { othersInWords } from './lost-quorum.ts';
+import { describeOtherNodes } from './lost-quorum.ts';
 import { memberNews } from './member-news.ts';
-import { pauseNews } from './pause.ts';
-import { recoveryNews } from './recovery-news.ts';
+import { pauseEvents } from './pause.ts';
+import { recoveryEvents } from './recovery-news.ts';
 import { rivalWarning } from './rival-warning.ts';
 import { witnessesNow } from './witnesses.ts';
 
@@ -49,22 +49,37 @@ const electionMs = 5_000;
  * Returns a function that derives cluster events, as this node sees them, from each step of the
  * chart. Each event is reported once, and names the members involved.
  */
-export function newsTeller(): (step: Step) => readonly News[] {
+export function clusterEventReporter(): (step: Step) => readonly News[] {
   const tellers = [
-    ...[quorumNews(), recoveryNews(), peerNews(), removalNews(), databaseNews(), roomNews()],
-    ...[restoreNews(), storeNews(), lastSnapshotNews(), memberNews(), pauseNews()],
-    defragmentationNews(),
-    controlNews,
-    shutdownNews,
-    warningNews('control.held', 'S25', controlWarning),
-    warningNews('member.kept', 'S11', keptWarning),
-    warningNews('changes.ended', 'S6', changesWarning),
-    warningNews('backup.testFailed', 'S6', ({ backup }) => failedProof(backup.proof)),
-    corruptNews(),
-    warningNews('cluster.rival', 'S15', rivalWarning),
-    warningNews('store.other', 'S4', storeWarning),
-    warningNews('tls.obstacle', 'S10', tlsObstacle),
-    tlsNews(),
+    ...[
+      quorumNews(),
+      recoveryEvents(),
+      peerEvents(),
+      removalEvents(),
+      databaseFullLogEvents(),
+      freeSpaceLogEvents(),
+    ],
+    ...[
+      restoreEvents(),
+      backupStoreEvents(),
+      finalSnapshotLogEvents(),
+      memberNews(),
+      pauseEvents(),
+    ],
+    defragmentationLogEvents(),
+    controlLogEvents,
+    shutdownLogEvents,
+    warningEvents('control.held', 'S25', controlWarning),
+    warningEvents('member.kept', 'S11', keptWarning),
+    warningEvents('changes.ended', 'S6', changesWarning),
+    warningEvents('backup.testFailed', 'S6', ({ backup }) =>
+      failedRestoreTestWarning(backup.proof),
+    ),
+    corruptionEvents(),
+    warningEvents('cluster.rival', 'S15', rivalWarning),
+    warningEvents('store.other', 'S4', storeWarning),
+    warningEvents('tls.obstacle', 'S10', tlsMigrationBlocker),
+    tlsMigrationEvents(),
   ];
   return (step) => tellers.flatMap((tell) => tell(step));
 }
@@ -89,7 +104,7 @@ function quorumNews(): (step: Step) => readonly News[] {
       }
       if (told !== null) return [];
       told = 'etcd.silent';
-      return [{ level: 'warn', news: told, sentence: silentEtcd(context, witnesses) }];
+      return [{ level: 'warn', news: told, sentence: unresponsiveEtcdMessage(context, witnesses) }];
     }
     // Between `lost` and `held` the state is unknown, so the problem lasts until quorum is back
     // (S24).
@@ -122,10 +137,10 @@ function quorumNews(): (step: Step) => readonly News[] {
 }
 
 /** Describes an etcd that is hung or partitioned while the cluster continues without it. */
-function silentEtcd(context: NodeContext, witnesses: readonly string[]): string {
+function unresponsiveEtcdMessage(context: NodeContext, witnesses: readonly string[]): string {
   const trouble = ownStatus(context) === null ? 'does not answer' : 'is cut off from the others';
   const say = witnesses.length === 1 ? 'says' : 'say';
-  return `etcd on ${context.identity.name} ${trouble}; the cluster has quorum, as ${inSeries(witnesses)} ${say}`;
+  return `etcd on ${context.identity.name} ${trouble}; the cluster has quorum, as ${joinWithAnd(witnesses)} ${say}`;
 }
 
 function withoutQuorum(context: NodeContext): string {
@@ -136,7 +151,7 @@ function withoutQuorum(context: NodeContext): string {
     }
     return hasServed
       ? `etcd on ${identity.name} does not answer any more: whether the cluster has quorum cannot be told from here`
-      : `etcd on ${identity.name} does not serve: it most likely waits for a quorum of its cluster${othersInWords(context)}`;
+      : `etcd on ${identity.name} does not serve: it most likely waits for a quorum of its cluster${describeOtherNodes(context)}`;
   }
   const voters = votersOf(observation?.members ?? []);
   const silent = voters
@@ -149,7 +164,7 @@ function withoutQuorum(context: NodeContext): string {
   return `${identity.name} has lost quorum, and takes no writes until ${needed} voters reach one another${blame}`;
 }
 
-function peerNews(): (step: Step) => readonly News[] {
+function peerEvents(): (step: Step) => readonly News[] {
   let before: readonly Peer[] = [];
   const missed = new Set<string>();
   return ({ snapshot: { context } }) => {
@@ -190,7 +205,7 @@ function mayReplace(members: readonly Member[], peers: readonly Peer[]): boolean
 }
 
 /** Reports removed members from the member list, so every node logs it, whichever one did it. */
-function removalNews(): (step: Step) => readonly News[] {
+function removalEvents(): (step: Step) => readonly News[] {
   let before: { readonly clusterId: string; readonly members: readonly Member[] } | null = null;
   let asked: { readonly memberId: MemberId; readonly why: string } | null = null;
   /** Removals that were already reported. A list requested before a removal may arrive after it. */
@@ -234,7 +249,7 @@ function removalAsked(
 }
 
 /** Reports the loss of all data as soon as it is detected, and the snapshot that a restore uses. */
-function restoreNews(): (step: Step) => readonly News[] {
+function restoreEvents(): (step: Step) => readonly News[] {
   let isTold = false;
   return ({ event, snapshot: { context } }) => {
     const { identity, data } = context;
@@ -259,7 +274,7 @@ function restoreNews(): (step: Step) => readonly News[] {
 
 /** Returns the revision of the full snapshot alone, from its name. */
 function revisionOf({ id, revision }: Pick<PinnedSnapshot, 'id' | 'revision'>): number {
-  return parseSnapshotId(parseMomentName(id).id)?.revision ?? revision;
+  return parseSnapshotId(parseRestorePointName(id).id)?.revision ?? revision;
 }
 
 /** Describes the change log that is restored after the snapshot. Empty if there is none. */
@@ -285,7 +300,7 @@ function outlookOfLoss({ decision, data, order }: NodeContext): string | null {
  * Returns true if an operator chose to discard some or all data of a live cluster, by a rollback or
  * a rebuild.
  */
-function isGivenUp(order: RestoreOrder | null): boolean {
+function isGivenUp(order: OperatorRestoreRequest | null): boolean {
   return order?.kind === 'goBack' || order?.kind === 'rebuild';
 }
 
@@ -293,7 +308,7 @@ function isGivenUp(order: RestoreOrder | null): boolean {
  * Reports when the backup store becomes unreadable, and when it works again. Each failed snapshot
  * has its own log line.
  */
-function storeNews(): (step: Step) => readonly News[] {
+function backupStoreEvents(): (step: Step) => readonly News[] {
   let failures = 0;
   let wasUnreadable = false;
   let isToldAway = false;
@@ -318,7 +333,7 @@ function storeNews(): (step: Step) => readonly News[] {
 }
 
 /** Reports a lasting condition once, when it begins. The status shows its current state. */
-function warningNews(
+function warningEvents(
   news: News['news'],
   rule: RuleId | null,
   warningOf: (context: NodeContext) => string | null,
@@ -334,7 +349,7 @@ function warningNews(
 }
 
 /** Reports that the members' data differs, and again once the damaged member is known. */
-function corruptNews(): (step: Step) => readonly News[] {
+function corruptionEvents(): (step: Step) => readonly News[] {
   let before: string | null = null;
   return ({ snapshot: { context } }) => {
     const sentence = corruptWarning(context);
@@ -345,7 +360,7 @@ function corruptNews(): (step: Step) => readonly News[] {
 }
 
 /** Reports each member's steps in a migration to or from TLS. */
-function tlsNews(): (step: Step) => readonly News[] {
+function tlsMigrationEvents(): (step: Step) => readonly News[] {
   let before: string | null = null;
   return ({ snapshot: { context } }) => {
     const progress = context.observation === null ? before : tlsProgress(context);

@@ -3,7 +3,7 @@ import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { leftByOrder } from '../../../machines/membership/size.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { adviceText } from '../../../machines/remedy.ts';
-import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
+import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { refusesSettings } from '../../../machines/rolling-restart/progress.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
@@ -11,8 +11,8 @@ import { statePath } from '../../../machines/state-path.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
 import type { News } from '../../runtime/news.ts';
-import { newsTeller } from './cluster-news.ts';
-import { serviceNews } from './service-news.ts';
+import { clusterEventReporter } from './cluster-news.ts';
+import { serviceEvents } from './service-news.ts';
 import { stuck } from './waiting-for.ts';
 
 /**
@@ -25,8 +25,8 @@ export function logSteps(
   let state = '';
   let decision = '';
   let capped = '';
-  const [newsOf, serviceOf] = [newsTeller(), serviceNews()];
-  const isNewFailure = failureMemory();
+  const [newsOf, serviceOf] = [clusterEventReporter(), serviceEvents()];
+  const isNewFailure = repeatedFailureFilter();
   /** The names of all members, removed ones included: their removal is still to be logged. */
   const members = new Set<string>();
   return (entry) => {
@@ -49,7 +49,7 @@ export function logSteps(
     decision = said;
     const news = [...newsOf(entry), ...serviceOf(entry), ...backupOf(entry)];
     for (const { level, sentence: said, ...fields } of news) log[level](fields, sentence(said));
-    const flag = event.type === 'xstate.done.actor.prepare' ? unheededSize(context) : null;
+    const flag = event.type === 'xstate.done.actor.prepare' ? ignoredSizeMessage(context) : null;
     if (flag !== null) log.info({ rule: 'S25' }, flag);
     const next = statePath(value);
     if (next !== state) log.debug({ from: state, to: next, event: event.type }, 'State changed.');
@@ -103,7 +103,7 @@ function logExit(log: Log, snapshot: NodeSnapshot, sentence: (text: string) => s
     const text = `${sentence(lastExit.sentence)} etcd is down until that is mended.`;
     log.warn({ kind, whatHelps: stuck(snapshot)?.command }, text);
   } else if (refusesSettings(snapshot.context) && !snapshot.context.fallback?.hasServed) {
-    const { version } = settingsOrdered(identity);
+    const { version } = lastRequestedSettings(identity);
     const requested =
       version === undefined ? 'the requested settings' : `the request for ${version}`;
     const text = `${sentence(lastExit.sentence)} etcd on ${identity.name} failed with ${requested}, and falls back to the previous binary and settings. No other member restarts.`;
@@ -119,7 +119,7 @@ const remindEveryMs = 3_600_000;
  * Returns a function that says whether a step is a failure worth logging. A retried effect that
  * fails with the same message is logged again only as an occasional reminder.
  */
-function failureMemory(): (entry: DriverEntry) => boolean {
+function repeatedFailureFilter(): (entry: DriverEntry) => boolean {
   const told = new Map<string, { readonly message: string; readonly atMs: number }>();
   return ({ event, atMs }) => {
     const [, outcome, id] = /^xstate\.(done|error)\.actor\.(.+)$/.exec(event.type) ?? [];
@@ -139,7 +139,7 @@ function failureMemory(): (entry: DriverEntry) => boolean {
 /**
  * A member uses its cluster's size and ignores its own flag, which the operator may want to fix.
  */
-function unheededSize({ settings, identity }: NodeContext): string | null {
+function ignoredSizeMessage({ settings, identity }: NodeContext): string | null {
   const { requiredSize, memberId } = identity;
   if (memberId === null || settings.requiredSize === requiredSize) return null;
   return `-n ${settings.requiredSize} is not heeded: the cluster is of ${requiredSize}, which "e2d cluster set --size ${settings.requiredSize}" changes.`;

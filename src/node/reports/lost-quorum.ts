@@ -1,14 +1,14 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { logFor } from '../../../machines/member/own-log.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
-import { isBesideReported } from '../../../machines/membership/untended.ts';
+import { isNodeOfReportedMember } from '../../../machines/membership/untended.ts';
 import { lineageHere } from '../../../machines/node/identities.ts';
 import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts';
 import { adviseOnDamage } from '../../../machines/recovery/damage-advice.ts';
 import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
-import { refuseOrder } from '../../../machines/restore-requests/refuse-request.ts';
+import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-request.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
@@ -23,14 +23,14 @@ export function withoutQuorum(snapshot: NodeSnapshot): WaitReport | null {
   const { context } = snapshot;
   return (
     atOldAddress(context) ??
-    besideQuorum(context) ??
-    amongDamaged(context) ??
+    localEtcdWithoutQuorum(context) ??
+    quorumLostToDamage(context) ??
     withoutMajority(context)
   );
 }
 
 /** Explains a loss of quorum that damaged data on other members has made permanent. */
-function amongDamaged(context: NodeContext): WaitReport | null {
+function quorumLostToDamage(context: NodeContext): WaitReport | null {
   const found = mayRebuild(context) ? adviseOnDamage({ ...context, ...logFor(context) }) : null;
   if (found === null || !found.isPermanent) return null;
   return { rule: 'S10', sentence: found.reason, command: null, ...found.advice };
@@ -58,7 +58,7 @@ function atOldAddress({ identity: { movedFrom }, peers }: NodeContext): WaitRepo
 }
 
 /** Explains a problem of the local etcd while the cluster has quorum and needs no recovery. */
-function besideQuorum(context: NodeContext): WaitReport | null {
+function localEtcdWithoutQuorum(context: NodeContext): WaitReport | null {
   const witnesses = witnessesNow(context);
   if (witnesses.length === 0) return null;
   const sentence = `${ownTrouble(context)}; the cluster has quorum, by the word of ${namesOf(witnesses)}`;
@@ -80,14 +80,14 @@ function ownTrouble(context: NodeContext): string {
  * Once too many voters have lost their data, returns why quorum will not return automatically and
  * the command that helps. Otherwise null.
  */
-export function quorumForGood(
+export function permanentQuorumLoss(
   snapshot: NodeSnapshot,
 ): (WaitReport & { readonly command: string }) | null {
   const wait = withoutQuorum(snapshot);
   const command = wait?.command ?? null;
   if (wait === null || command === null) return null;
   const { context } = snapshot;
-  if (amongDamaged(context) !== null) return { ...wait, command };
+  if (quorumLostToDamage(context) !== null) return { ...wait, command };
   const seen = votersSeen(context);
   const listed = context.data.kind === 'readable' ? (context.data.members ?? []) : [];
   const { length: voters } = seen ?? listed;
@@ -158,7 +158,7 @@ function withoutMembers(context: NodeContext): WaitReport {
   const isFull = present + withoutData(context).length >= voters;
   return {
     rule: 'S10',
-    sentence: `etcd serves nobody before it has read its data and a majority of the voters is there${othersInWords(context)}${unheardInWords(context)}`,
+    sentence: `etcd serves nobody before it has read its data and a majority of the voters is there${describeOtherNodes(context)}${describeUnseenMembers(context)}`,
     command: null,
     ...(advice !== null && isFull
       ? advise(
@@ -171,18 +171,18 @@ function withoutMembers(context: NodeContext): WaitReport {
 }
 
 /** Names the members that the local data lists, but that gossip has not seen. */
-function unheardInWords({ data, identity, peers }: NodeContext): string {
+function describeUnseenMembers({ data, identity, peers }: NodeContext): string {
   const listed = data.kind === 'readable' ? (data.members ?? []) : [];
   const urls = listed.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
   const unheard = urls.filter(
     (url) => ![identity, ...peers].some(({ peerUrl }) => isSameAddress(peerUrl, url)),
   );
   if (unheard.length === 0) return '';
-  return `; nothing is heard of the member${unheard.length === 1 ? '' : 's'} at ${inSeries(unheard)}`;
+  return `; nothing is heard of the member${unheard.length === 1 ? '' : 's'} at ${joinWithAnd(unheard)}`;
 }
 
 /** Describes the other nodes as gossip shows them: `; b is here with data; c and d are away`. */
-export function othersInWords(context: NodeContext): string {
+export function describeOtherNodes(context: NodeContext): string {
   const away = context.peers.filter(({ liveness }) => liveness !== 'alive');
   const groups = [
     [comingBack(context), 'here with data'],
@@ -216,7 +216,7 @@ function recovery(context: NodeContext, present: number, voters: number): Advice
 
 function mayRebuild(context: NodeContext): boolean {
   const lineage = lineageHere(context);
-  return refuseOrder(context, { kind: 'rebuild', snapshotId: null, lineage }) === null;
+  return refuseRestoreRequest(context, { kind: 'rebuild', snapshotId: null, lineage }) === null;
 }
 
 /**
@@ -224,7 +224,7 @@ function mayRebuild(context: NodeContext): boolean {
  * quorum never returns.
  */
 function isEmptied(voter: MemberReport, context: NodeContext): boolean {
-  return withoutData(context).some((peer) => isBesideReported(peer, voter));
+  return withoutData(context).some((peer) => isNodeOfReportedMember(peer, voter));
 }
 
 function withoutData({ peers }: NodeContext): readonly Peer[] {
@@ -235,7 +235,7 @@ function withoutData({ peers }: NodeContext): readonly Peer[] {
 
 function isTended(voter: MemberReport, context: NodeContext): boolean {
   if (voter.id === context.identity.memberId) return true;
-  return comingBack(context).some((peer) => isBesideReported(peer, voter));
+  return comingBack(context).some((peer) => isNodeOfReportedMember(peer, voter));
 }
 
 /** Returns the nodes that are up with their data, and will start etcd automatically. */

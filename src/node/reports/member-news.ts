@@ -1,6 +1,9 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { MemberId } from '../../../machines/facts.ts';
-import { isBesideReported, untendedMembers } from '../../../machines/membership/untended.ts';
+import {
+  isNodeOfReportedMember,
+  membersWithoutE2d,
+} from '../../../machines/membership/untended.ts';
 import type { MemberReport } from '../../../machines/status-report.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
@@ -77,13 +80,13 @@ function othersOf(context: NodeContext, nowMs: number): readonly Found[] {
   const { peers, identity } = context;
   const members = memberReports(context, nowMs);
   const etcd = { memberId: identity.memberId };
-  const untended = new Set(untendedMembers({ members, peers, etcd }).map(({ id }) => id));
+  const untended = new Set(membersWithoutE2d({ members, peers, etcd }).map(({ id }) => id));
   const alive = peers.filter(({ liveness }) => liveness === 'alive');
   const kindOf = (member: MemberReport): Found['kind'] => {
     if (untended.has(member.id)) return 'e2d';
     // A member without a name has never served.
     if (member.health !== 'unhealthy' || member.name === '') return 'none';
-    const beside = alive.filter((peer) => isBesideReported(peer, member));
+    const beside = alive.filter((peer) => isNodeOfReportedMember(peer, member));
     if (beside.length === 0) return 'gone';
     return beside.some(isStuck) ? 'stuck' : 'etcd';
   };

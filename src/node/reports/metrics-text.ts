@@ -1,4 +1,4 @@
-import { untendedMembers } from '../../../machines/membership/untended.ts';
+import { membersWithoutE2d } from '../../../machines/membership/untended.ts';
 import { quorumMargin } from '../../../machines/quorum.ts';
 import { withoutRegions } from '../../../machines/state-path.ts';
 import type {
@@ -100,9 +100,9 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
     gauge(
       'e2d_members_untended',
       'Members that serve, and whose e2d is missing.',
-      known ? untendedMembers(report).length : null,
+      known ? membersWithoutE2d(report).length : null,
     ),
-    ...sightGauges(report),
+    ...observationGauges(report),
     ...databaseGauges(report),
     ...causeGauges(report),
     gauge('e2d_safe_to_stop_one', 'Whether one more member may stop.', safeToStopOne.safe ? 1 : 0),
@@ -122,7 +122,7 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
 }
 
 /** Returns the gauges for the node's view of the cluster, and how fresh that view is. */
-function sightGauges(report: StatusReport): readonly Gauge[] {
+function observationGauges(report: StatusReport): readonly Gauge[] {
   const { node, decision, quorum, members, membersAgeMs, peers } = report;
   const voters = members.filter(({ learner }) => !learner);
   const healthy = voters.filter(({ health }) => health === 'healthy');
@@ -253,7 +253,7 @@ function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Ga
     gauge('e2d_snapshot_last_bytes', 'Size of the last snapshot as stored.', last?.storedBytes),
     gauge('e2d_snapshot_behind_revisions', 'Revisions that are in no snapshot yet.', behind),
     gauge('e2d_snapshot_retention_refused', 'Whether retention refused to remove any.', refused),
-    ...proofGauges(snapshots),
+    ...restoreTestGauges(snapshots),
     ...healthGauges(snapshots),
     ...changesGauges(snapshots),
   ];
@@ -302,7 +302,7 @@ function changesGauges({ changes }: SnapshotReport): readonly Gauge[] {
   ];
 }
 
-function proofGauges({ proof, proofOverdue }: SnapshotReport): readonly Gauge[] {
+function restoreTestGauges({ proof, proofOverdue }: SnapshotReport): readonly Gauge[] {
   const isProven = proof?.outcome === 'proven';
   const rto = isProven ? proof.rtoSeconds : null;
   return [

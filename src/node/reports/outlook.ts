@@ -2,8 +2,8 @@ import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { takeoverOf } from '../../../machines/lifecycle/clean-shutdown.ts';
 import { pauseSeen } from '../../../machines/member/status.ts';
-import { seatsOf, wasSentAway } from '../../../machines/membership/size.ts';
-import { isBesideReported } from '../../../machines/membership/untended.ts';
+import { hasDataOfDepartedMember, seatsOf } from '../../../machines/membership/size.ts';
+import { isNodeOfReportedMember } from '../../../machines/membership/untended.ts';
 import { restartsUnderWay } from '../../../machines/rolling-restart/progress.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
@@ -30,20 +30,20 @@ export interface Reported extends Judged, Pick<StatusReport, 'snapshots' | 'warn
  */
 export function outlookOf(snapshot: NodeSnapshot, reported: Reported): string {
   return (
-    ownEnd(snapshot) ??
+    shutdownOutlook(snapshot) ??
     ownWait(reported) ??
     missingCredentials(snapshot) ??
     ownStart(snapshot, reported) ??
-    roomToMake(snapshot) ??
+    fullDatabaseOutlook(snapshot) ??
     endOfPause(snapshot) ??
     changeOfMembers(snapshot, reported) ??
-    helpElsewhere(snapshot) ??
+    stuckPeersOutlook(snapshot) ??
     missingE2d(reported) ??
     silentMembers(snapshot, reported) ??
-    emptySeats(snapshot, reported) ??
-    restartsToCome(snapshot) ??
+    missingMembersOutlook(snapshot, reported) ??
+    pendingRestartsOutlook(snapshot) ??
     warned(reported) ??
-    firstLook(snapshot) ??
+    firstProbeOutlook(snapshot) ??
     (verdictOf(reported) === 'well' ? 'nothing: all is as it should be' : unsettled(reported))
   );
 }
@@ -57,7 +57,7 @@ function unsettled({ members }: Reported): string {
 }
 
 /** Reports a shutdown in progress first, so that no operator waits for an etcd that is stopping. */
-function ownEnd(snapshot: NodeSnapshot): string | null {
+function shutdownOutlook(snapshot: NodeSnapshot): string | null {
   if (snapshot.matches({ active: 'yielding' })) {
     if (takeoverOf(snapshot.context) !== null) {
       return 'stop etcd on this node, because new machines took over its cluster (rule S29)';
@@ -114,7 +114,7 @@ function stepOfRestore(snapshot: NodeSnapshot): string | null {
  * Describes what happens about a full database. A peer that needs an operator may be the one that
  * tried to free space and found nothing to free.
  */
-function roomToMake(snapshot: NodeSnapshot): string | null {
+function fullDatabaseOutlook(snapshot: NodeSnapshot): string | null {
   const { space } = snapshot.context;
   if (!writesAreRefused(snapshot.context)) return null;
   const held =
@@ -148,7 +148,7 @@ function changeOfMembers({ context }: NodeSnapshot, { members }: Reported): stri
     : `wait for ${name}, which is new and gets its vote once it has caught up: it has ${left(learnerTimeoutMs)} left (rule S13)`;
 }
 
-function helpElsewhere({ context }: NodeSnapshot): string | null {
+function stuckPeersOutlook({ context }: NodeSnapshot): string | null {
   const stuck = context.peers.filter(isStuck);
   if (stuck.length === 0) return null;
   return `nothing by itself: a person is needed at ${namesOf(stuck)}: "e2d status" there says what for`;
@@ -168,14 +168,16 @@ function silentMembers({ context }: NodeSnapshot, { members, etcd }: Reported): 
   const silent = members.filter(({ id, health }) => id !== etcd.memberId && health !== 'healthy');
   if (silent.length === 0) return null;
   const alive = context.peers.filter(({ liveness }) => liveness === 'alive');
-  const tended = silent.filter((member) => alive.some((peer) => isBesideReported(peer, member)));
+  const tended = silent.filter((member) =>
+    alive.some((peer) => isNodeOfReportedMember(peer, member)),
+  );
   return tended.length === 0
     ? `wait for ${namesOf(silent)} to come back, where neither etcd nor e2d answers: start them again`
     : `wait for ${namesOf(tended)} to answer: the e2d on that machine sees to its etcd`;
 }
 
 /** Describes how the cluster reaches its desired size. Any eligible node joins automatically. */
-function emptySeats({ context }: NodeSnapshot, { members }: Reported): string | null {
+function missingMembersOutlook({ context }: NodeSnapshot, { members }: Reported): string | null {
   const wanted = seatsOf(context.identity);
   if (context.identity.wantedSize !== undefined && members.length > wanted) {
     return `have ${members.length - wanted} of the ${members.length} members leave, one by one: an operator wants a cluster of ${wanted} (rule S25)`;
@@ -183,9 +185,10 @@ function emptySeats({ context }: NodeSnapshot, { members }: Reported): string | 
   if (members.length === 0 || members.length >= wanted) return null;
   const seats = `the cluster has ${members.length} of its ${wanted} members`;
   const others = context.peers.filter(
-    (peer) => peer.liveness === 'alive' && !members.some((one) => isBesideReported(peer, one)),
+    (peer) =>
+      peer.liveness === 'alive' && !members.some((one) => isNodeOfReportedMember(peer, one)),
   );
-  const sentAway = others.filter((peer) => wasSentAway(peer, context.identity));
+  const sentAway = others.filter((peer) => hasDataOfDepartedMember(peer, context.identity));
   const spare = others.filter((peer) => !sentAway.includes(peer));
   if (spare.length > 0) return `wait for ${namesOf(spare)} to join: ${seats}`;
   const [first] = sentAway;
@@ -195,7 +198,7 @@ function emptySeats({ context }: NodeSnapshot, { members }: Reported): string | 
 }
 
 /** Describes the pending restarts for cluster-wide settings that an operator requested. */
-function restartsToCome({ context }: NodeSnapshot): string | null {
+function pendingRestartsOutlook({ context }: NodeSnapshot): string | null {
   const { left = [], refusedBy = [], obstacle } = restartsUnderWay(context) ?? {};
   if (refusedBy.length > 0) {
     return `nothing by itself: etcd does not start with what was ordered on ${refusedBy.join(', ')}${obstacle === undefined ? '' : ` (${obstacle.replace(/\.$/, '')})`}. Repeat or withdraw the request, as the warning below describes`;
@@ -206,7 +209,7 @@ function restartsToCome({ context }: NodeSnapshot): string | null {
 }
 
 /** An e2d that has just adopted a running etcd knows nothing about the other members yet. */
-function firstLook({ context }: NodeSnapshot): string | null {
+function firstProbeOutlook({ context }: NodeSnapshot): string | null {
   return context.observation === null
     ? 'look at the members of the cluster, which is not done yet: ask again in a moment'
     : null;

@@ -19,7 +19,7 @@ export function pauseReport(context: NodeContext, nowMs: number): Pick<StatusRep
 const remindEveryMs = 3_600_000;
 
 /** Reports when the cluster is paused, again every hour, and when it is resumed. */
-export function pauseNews(): (step: Pick<DriverEntry, 'atMs' | 'snapshot'>) => readonly News[] {
+export function pauseEvents(): (step: Pick<DriverEntry, 'atMs' | 'snapshot'>) => readonly News[] {
   let told: { readonly words: string; readonly atMs: number } | null = null;
   return ({ atMs, snapshot: { context } }) => {
     const { pause } = pauseReport(context, atMs);

@@ -1,6 +1,6 @@
 import type { DriverEntry } from '../../runtime/driver.ts';
 import type { News } from '../../runtime/news.ts';
-import { quorumForGood } from './lost-quorum.ts';
+import { permanentQuorumLoss } from './lost-quorum.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
 
@@ -8,12 +8,12 @@ type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
 const lastsMs = 5_000;
 
 /** Reports once that a lost quorum will not return automatically, with the remedy. */
-export function recoveryNews(): (step: Step) => readonly News[] {
+export function recoveryEvents(): (step: Step) => readonly News[] {
   let sinceMs: number | null = null;
   let isTold = false;
   return ({ atMs, snapshot }) => {
     if (snapshot.matches({ active: { running: { quorum: 'held' } } })) isTold = false;
-    const wait = isTold ? null : quorumForGood(snapshot);
+    const wait = isTold ? null : permanentQuorumLoss(snapshot);
     sinceMs = wait === null ? null : (sinceMs ?? atMs);
     if (wait === null || sinceMs === null || atMs - sinceMs < lastsMs) return [];
     isTold = true;

@@ -9,7 +9,7 @@ type Step = Pick<DriverEntry, 'snapshot'>;
  * Reports normal activity, so that a healthy log still shows the cluster working: where etcd
  * serves, which member is the leader, and which members joined.
  */
-export function serviceNews(): (step: Step) => readonly News[] {
+export function serviceEvents(): (step: Step) => readonly News[] {
   const tellers = [serving(), leading(), joining()];
   return (step) => tellers.flatMap((tell) => tell(step) ?? []);
 }

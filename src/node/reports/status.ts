@@ -2,11 +2,11 @@ import { etcdHasOutdatedCas } from '../../../machines/certificates/decisions.ts'
 import type { NodeContext } from '../../../machines/context.ts';
 import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { Peer, PeerLog } from '../../../machines/facts.ts';
-import { inSeries } from '../../../machines/in-series.ts';
-import { lackingIn } from '../../../machines/lifecycle/older-copy.ts';
+import { joinWithAnd } from '../../../machines/in-series.ts';
+import { describeOlderCopy } from '../../../machines/lifecycle/older-copy.ts';
 import { logFor } from '../../../machines/member/own-log.ts';
 import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
-import { untendedMembers } from '../../../machines/membership/untended.ts';
+import { membersWithoutE2d } from '../../../machines/membership/untended.ts';
 import { needsOperator } from '../../../machines/node/announcement.ts';
 import { identityOfPlan } from '../../../machines/node/identities.ts';
 import { healthyVoters, leaderStatus, quorumMargin, votersOf } from '../../../machines/quorum.ts';
@@ -23,13 +23,13 @@ import type {
   MemberMetricsReport,
   MemberReport,
   PeerReport,
-  RoomReport,
+  QuotaUsageReport,
   StatusReport,
   StoreAges,
 } from '../../../machines/status-report.ts';
 import {
   type BackupInputs,
-  olderMatesWarning,
+  olderPeersWarning,
   snapshotReport,
   snapshotWarnings,
   wholeSeconds,
@@ -37,7 +37,7 @@ import {
 import { storeWarning } from '../../backup/reports/store-warning.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { controlWarning } from '../../control-store/control-news.ts';
-import { fillingUp, mostlyInUse } from '../../defrag/database-news.ts';
+import { almostFullWarning, highUsageWarning } from '../../defrag/database-news.ts';
 import {
   diskSpaceReport,
   lowDiskWarnings,
@@ -49,7 +49,7 @@ import { fallbackWarnings } from '../../member/fallback-warnings.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
 import type { GossipSearch } from '../../peers/peer-gossip.ts';
 import type { PendingTimer } from '../../runtime/driver.ts';
-import { tlsObstacle, tlsProgress } from '../../tls-migration/report.ts';
+import { tlsMigrationBlocker, tlsProgress } from '../../tls-migration/report.ts';
 import {
   causeWarnings,
   crashReport,
@@ -78,7 +78,7 @@ export interface StatusInputs extends BackupInputs {
   /** Null if the node has no gossip. */
   readonly search: GossipSearch | null;
   /** Null while etcd does not report it. */
-  readonly room: RoomReport | null;
+  readonly room: QuotaUsageReport | null;
   readonly diskFreeBytes?: number | null;
   /** The latest step of an etcd installation in progress. */
   readonly installing?: string | null;
@@ -116,7 +116,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const members = isStatusDenied(context)
     ? reports.map((member) => ({ ...member, health: 'unknown' as const, silentMs: null }))
     : withOwnHealth(reports, { ...etcd, quorum });
-  const untended = untendedMembers({ members, peers, etcd });
+  const untended = membersWithoutE2d({ members, peers, etcd });
   const waiting = waitReport(snapshot, inputs);
   const warnings = allWarnings(snapshot, inputs, { snapshots, untended });
   const report = {
@@ -223,7 +223,7 @@ function searchWarnings(
   if (search === null || hasTag('serving') || isWithOthers) return [];
   const { own, silent, seeksNobody } = search;
   if (silent.length > 0) {
-    return [`no peer is heard at ${inSeries(silent)}; this one is to be found at ${own}`];
+    return [`no peer is heard at ${joinWithAnd(silent)}; this one is to be found at ${own}`];
   }
   return seeksNobody && context.peers.length === 0
     ? [`no other node is named or found, only this one: ${own}`]
@@ -253,7 +253,7 @@ function warningsOfPeers({ peers }: NodeContext): readonly string[] {
  */
 function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
   const { lastTurn, fault } = context.restart;
-  const fileFault = context.certificates.fault;
+  const fileStoreError = context.certificates.fault;
   const isOrdered =
     context.identity.wantedSettings !== undefined || versionToCopyFor(context) !== null;
   const refused =
@@ -265,7 +265,9 @@ function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
       : fault.work === 'order'
         ? [`this node cannot do as was ordered of every etcd: ${fault.message}`]
         : [`a restart of etcd did not complete: ${fault.message}`]),
-    ...(fileFault ? [`the certificates are not as they should be: ${fileFault.message}`] : []),
+    ...(fileStoreError
+      ? [`the certificates are not as they should be: ${fileStoreError.message}`]
+      : []),
   ];
 }
 
@@ -306,7 +308,7 @@ function etcdReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport[
     ...membersInData(context),
     log: logReport(logFor(context)),
     alarms: status === null ? null : [...new Set(context.probe?.alarms)],
-    room: roomNow(context, inputs),
+    room: currentDatabaseSize(context, inputs),
     crashes: crashReport(context, inputs.clock.nowMs()),
     accessDenied: isAccessDenied(context),
   };
@@ -395,21 +397,21 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
 }
 
 /** The time after which a failure is left out of the status; the log still has it. */
-const faultCountsMs = 600_000;
+const failureShownForMs = 600_000;
 
 /** Returns warnings that need no immediate action. */
 function mildWarnings(context: NodeContext, { faultAgeMs }: StatusInputs): readonly string[] {
   const progress = tlsProgress(context);
   const fault =
-    context.fault === null || faultAgeMs > faultCountsMs
+    context.fault === null || faultAgeMs > failureShownForMs
       ? []
       : [`last failure, ${wholeSeconds(faultAgeMs)} ago: ${context.fault.message}`];
-  const passing = [progress, olderMatesWarning(context)].filter((one) => one !== null);
+  const passing = [progress, olderPeersWarning(context)].filter((one) => one !== null);
   return [...passing, ...strangersWarning(context), ...fault];
 }
 
 function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly string[] {
-  const room = roomWarnings(context, roomNow(context, inputs));
+  const room = databaseSizeWarnings(context, currentDatabaseSize(context, inputs));
   const hang =
     context.hangExcuse === null
       ? []
@@ -421,45 +423,54 @@ function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly 
         `${name} says in gossip that this cluster is to go back, and is not believed (rule S2): ${problem}`,
     );
   const standing = [corruptWarning, shutOutWarning, rivalWarning, olderCopyWarning]
-    .concat([storeWarning, tlsObstacle, controlWarning])
+    .concat([storeWarning, tlsMigrationBlocker, controlWarning])
     .map((warningOf) => warningOf(context))
     .filter((one) => one !== null);
   const disk = [
     ...skippedDefragmentations(context),
     ...lowDiskWarnings(context, inputs.diskFreeBytes ?? null),
   ];
-  return [...standing, ...room, ...disk, ...twins(context), ...hang, ...claims];
+  return [...standing, ...room, ...disk, ...duplicateNodeWarnings(context), ...hang, ...claims];
 }
 
 /**
  * Returns the latest database size with its quota. Every status from etcd has the size, but the
  * quota is read only occasionally.
  */
-function roomNow(context: NodeContext, { room }: StatusInputs): RoomReport | null {
+function currentDatabaseSize(
+  context: NodeContext,
+  { room }: StatusInputs,
+): QuotaUsageReport | null {
   const use = ownStatus(context);
   if (room === null || use === null) return null;
   const { dbSizeBytes: sizeBytes, dbSizeInUseBytes: inUseBytes = room.inUseBytes } = use;
   return { sizeBytes, inUseBytes, quotaBytes: room.quotaBytes };
 }
 
-function roomWarnings(context: NodeContext, room: RoomReport | null): readonly string[] {
+function databaseSizeWarnings(
+  context: NodeContext,
+  room: QuotaUsageReport | null,
+): readonly string[] {
   if (writesAreRefused(context)) {
     return ['the database is full, and etcd refuses every write (its alarm nospace)'];
   }
-  const warnings = [fillingUp(room, context) ?? mostlyInUse(room), fragmentedWarning(context)];
+  const warnings = [
+    almostFullWarning(room, context) ?? highUsageWarning(room),
+    fragmentedWarning(context),
+  ];
   return warnings.filter((one) => one !== null);
 }
 
 /** S2: warns that the cluster serves, but writes that it has acknowledged may be missing. */
 function olderCopyWarning({ data, pid }: NodeContext): string | null {
-  const lacking = pid === null ? null : lackingIn(data);
+  const lacking = pid === null ? null : describeOlderCopy(data);
   return lacking === null
     ? null
     : `${lacking}, when this node was started: look at "e2d snapshot list" for what came after`;
 }
 
 /** S22: warns of nodes with the same node id: they are copies of one machine. */
-function twins({ identity, peers }: NodeSnapshot['context']): readonly string[] {
+function duplicateNodeWarnings({ identity, peers }: NodeSnapshot['context']): readonly string[] {
   const alive = [identity, ...peers.filter(({ liveness }) => liveness === 'alive')];
   const copies = alive.filter((one) =>
     alive.some((two) => one !== two && one.nodeId === two.nodeId),

@@ -1,5 +1,5 @@
 import { liveDataFills, writesAreRefused } from '../../../machines/defrag/quota.ts';
-import { isBoundToGoBack, stepBack } from '../../../machines/lifecycle/going-back.ts';
+import { isBoundByRollback, rollbackPlanStep } from '../../../machines/lifecycle/going-back.ts';
 import { clusterIsForeign } from '../../../machines/member/status.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import {
@@ -24,12 +24,12 @@ export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
     unrestored(snapshot) ??
     refused(snapshot) ??
     failing(snapshot) ??
-    besideForeign(snapshot) ??
+    foreignEtcdWait(snapshot) ??
     withoutQuorum(snapshot) ??
     withoutSpace(snapshot) ??
     withoutEtcd(snapshot) ??
     withoutVote(snapshot) ??
-    boundToGoBack(snapshot) ??
+    pendingRollbackWait(snapshot) ??
     unableToGoBack(snapshot) ??
     contested(snapshot) ??
     stuck(snapshot)
@@ -134,7 +134,7 @@ function failing({ context: { lastChange, decision }, hasTag }: NodeSnapshot): W
   return { rule: decision.rule, sentence, command: null };
 }
 
-function besideForeign({ context }: NodeSnapshot): WaitReport | null {
+function foreignEtcdWait({ context }: NodeSnapshot): WaitReport | null {
   if (!clusterIsForeign(context) || context.fault === null) return null;
   const advice = advise(
     takeAction('stop-node', 'Stop that etcd.'),
@@ -182,10 +182,10 @@ function withoutVote(snapshot: NodeSnapshot): WaitReport | null {
 }
 
 /** Explains why a requested rollback has not happened yet. The cluster keeps serving meanwhile. */
-function boundToGoBack(snapshot: NodeSnapshot): WaitReport | null {
+function pendingRollbackWait(snapshot: NodeSnapshot): WaitReport | null {
   const { identity } = snapshot.context;
-  if (!snapshot.matches({ active: 'running' }) || !isBoundToGoBack(identity)) return null;
-  const step = stepBack(snapshot.context);
+  if (!snapshot.matches({ active: 'running' }) || !isBoundByRollback(identity)) return null;
+  const step = rollbackPlanStep(snapshot.context);
   if (step.kind !== 'wait') return null;
   return {
     rule: 'S4',

@@ -1,7 +1,7 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { quorumWitnesses } from '../../../machines/member/status.ts';
-import { isBeside, quorumOf, votersOf } from '../../../machines/quorum.ts';
+import { isNodeOfMember, quorumOf, votersOf } from '../../../machines/quorum.ts';
 
 /**
  * S24: returns the nodes that report quorum without this node, if that is plausible. Gossip keeps a
@@ -15,7 +15,7 @@ export function witnessesNow(context: NodeContext): readonly Peer[] {
     (voter) =>
       voter.id !== identity.memberId &&
       (observation?.statuses[voter.id] !== undefined ||
-        peers.some((peer) => peer.liveness === 'alive' && isBeside(peer, voter))),
+        peers.some((peer) => peer.liveness === 'alive' && isNodeOfMember(peer, voter))),
   );
   const mayBeTrue = voters.length === 0 || heard.length >= quorumOf(voters.length);
   return mayBeTrue ? quorumWitnesses(context) : [];

@@ -11,7 +11,7 @@ const lookEveryMs = 1_000;
  * Waits until the world looks as if an effect had run, whoever caused that, so that the chart can
  * continue. `look` returns the effect's output at that point, and undefined before.
  */
-export async function cameTrue<Output>(
+export async function awaitObservedEffect<Output>(
   look: (signal: AbortSignal) => Promise<Output | undefined>,
   {
     clock,
@@ -55,6 +55,6 @@ function removalIsMoot(
 }
 
 /** Returns the member that the change removes for being unreachable, or null. */
-export function silentIn(change: MembershipChange): MemberId | null {
+export function unreachableMemberIn(change: MembershipChange): MemberId | null {
   return change.kind === 'remove' && change.ground.kind === 'gone' ? change.memberId : null;
 }

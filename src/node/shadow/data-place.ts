@@ -2,7 +2,7 @@ import { mkdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import type { NodeConfig } from '../../config/node-config.ts';
-import { diskOf, findDiskMissed, type MissingDisk } from '../../disk/missing-disk.ts';
+import { diskOf, findMissingDiskByMarks, type MissingDisk } from '../../disk/missing-disk.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../../etcd/data-dir/small-file.ts';
@@ -50,11 +50,12 @@ export class DataPlace {
     const text = await readSmallFile(this.#path).catch(() => '');
     const note = noteSchema.safeParse(jsonOrNull(text)).data;
     if (note === undefined || note.dataDir !== this.#dataDir) return null;
-    if (note.isHere) return findDiskMissed(this.#dataDir, [{ mark: note, path: this.#path }]);
+    if (note.isHere)
+      return findMissingDiskByMarks(this.#dataDir, [{ mark: note, path: this.#path }]);
     const problem = `the etcd that ran here did not have its data in ${this.#dataDir}`;
-    return { problem, remedy: nameFolder };
+    return { problem, remedy: dataDirRemedy };
   }
 }
 
 /** The remedy if the data is elsewhere. */
-export const nameFolder = 'give --data-dir the folder that has "member" in it now';
+export const dataDirRemedy = 'give --data-dir the folder that has "member" in it now';

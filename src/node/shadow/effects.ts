@@ -1,21 +1,21 @@
-import { isWorthAStall } from '../../../machines/defrag/defragmentation.ts';
+import { shouldDefragmentAutomatically } from '../../../machines/defrag/defragmentation.ts';
 import { effectSentences, type NodeEffects } from '../../../machines/effects.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { endOf } from '../../clock/end-of.ts';
-import { weighDatabases } from '../../defrag/defragment.ts';
+import { measureDatabases } from '../../defrag/defragment.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import { askMembers } from '../../etcd/membership/member-statuses.ts';
-import { excuseOf } from '../../member/hung-etcd.ts';
+import { reasonNotToKill } from '../../member/hung-etcd.ts';
 import { refuseOtherData } from '../../member/launch-own-etcd.ts';
 import { gossipEffects } from '../../peers/effects.ts';
 import type { Effects } from '../../runtime/driver.ts';
-import { cameTrue, shows, silentIn } from './come-true.ts';
+import { awaitObservedEffect, shows, unreachableMemberIn } from './come-true.ts';
 import { judgeChange } from './judge-change.ts';
 import { prepareShadow } from './prepare-shadow.ts';
 import type { ShadowResources } from './shadow-host.ts';
 
 /** Receives an effect that e2d would run now if it were not only observing. */
-export type OnWish = <Name extends keyof NodeEffects>(
+export type OnProposedEffect = <Name extends keyof NodeEffects>(
   effect: Name,
   input: NodeEffects[Name]['input'],
 ) => void;
@@ -25,18 +25,18 @@ export type OnWish = <Name extends keyof NodeEffects>(
  * has produced the same result, and then the chart continues. Any effect that is not listed here,
  * including a new one, does nothing and never completes.
  */
-export function createShadowEffects(resources: ShadowResources, onWish: OnWish): Effects {
+export function createShadowEffects(resources: ShadowResources, onWish: OnProposedEffect): Effects {
   const idle = Object.keys(effectSentences).map((name) => [
     name,
     (_: unknown, signal: AbortSignal) => endOf(signal),
   ]);
   return {
     ...(Object.fromEntries(idle) as Effects),
-    ...ownNotes(resources),
+    ...bookkeepingEffects(resources),
     ...gossipEffects(resources),
-    ...etcdWishes(resources, onWish),
-    ...memberWishes(resources, onWish),
-    ...roomWishes(resources, onWish),
+    ...observedEtcdEffects(resources, onWish),
+    ...observedMemberEffects(resources, onWish),
+    ...observedSpaceEffects(resources, onWish),
   };
 }
 
@@ -49,7 +49,7 @@ type OwnNote =
   | 'meetPeers';
 
 /** Bookkeeping effects, which write only the observer's own state or pretend to succeed. */
-function ownNotes(resources: ShadowResources): Pick<Effects, OwnNote> {
+function bookkeepingEffects(resources: ShadowResources): Pick<Effects, OwnNote> {
   const { host, own } = resources;
   return {
     prepare: (_, signal) => prepareShadow(resources, signal),
@@ -69,14 +69,14 @@ function ownNotes(resources: ShadowResources): Pick<Effects, OwnNote> {
   };
 }
 
-function etcdWishes(
+function observedEtcdEffects(
   resources: ShadowResources,
-  onWish: OnWish,
+  onWish: OnProposedEffect,
 ): Pick<Effects, 'launchEtcd' | 'stopEtcd' | 'endHungEtcd'> {
   const { host, clock } = resources;
   return {
     launchEtcd: (request, signal) =>
-      cameTrue(
+      awaitObservedEffect(
         async () => {
           const { kind } = await host.neighbour();
           if (kind !== 'gone') {
@@ -97,16 +97,16 @@ function etcdWishes(
         if (kind === 'answers' && !hasServed) throw new Error('etcd answers after all');
         return kind === 'gone' ? null : undefined;
       };
-      return cameTrue(look, { clock, signal });
+      return awaitObservedEffect(look, { clock, signal });
     },
     endHungEtcd: async (request, signal) => {
       if ((await host.neighbour()).kind === 'gone') return { spared: 'no etcd runs' };
-      const excuse = excuseOf(await host.vitalSigns(resources.etcd), request.hasServed);
+      const excuse = reasonNotToKill(await host.vitalSigns(resources.etcd), request.hasServed);
       if (excuse !== null) return { spared: excuse };
       onWish('endHungEtcd', request);
       const look = async () =>
         (await host.neighbour()).kind === 'answers' ? { spared: 'it answers again' } : undefined;
-      return cameTrue(look, { clock, signal });
+      return awaitObservedEffect(look, { clock, signal });
     },
   };
 }
@@ -114,9 +114,9 @@ function etcdWishes(
 type Request = Omit<NodeEffects['changeMembership']['input'], 'change'>;
 type Change = NodeEffects['changeMembership']['input']['change'];
 
-function memberWishes(
+function observedMemberEffects(
   resources: ShadowResources,
-  onWish: OnWish,
+  onWish: OnProposedEffect,
 ): Pick<Effects, 'addLearner' | 'replaceMember' | 'changeMembership'> {
   const { clock } = resources;
   /** Evaluates a change until it is allowed, and then waits for the other manager to make it. */
@@ -143,7 +143,7 @@ function memberWishes(
       if (isAllowed) tell();
       return undefined;
     };
-    return cameTrue(judged, { clock, signal });
+    return awaitObservedEffect(judged, { clock, signal });
   };
   return {
     addLearner: (request, signal) =>
@@ -199,7 +199,7 @@ async function changeMade(
     if (list === null) continue;
     const shown = shows(change, list);
     if (shown === 'done') return { kind: 'done', ...list, memberId };
-    const silent = list.members.filter(({ id }) => id === silentIn(change));
+    const silent = list.members.filter(({ id }) => id === unreachableMemberIn(change));
     const { statuses } = await askMembers({ ...list, members: silent }, endpoints, bounds);
     const isMoot = shown === 'moot' || Object.keys(statuses).length > 0;
     return isMoot ? { kind: 'failed', memberId, fault: backAgain } : undefined;
@@ -209,13 +209,13 @@ async function changeMade(
 
 const backAgain = { code: 'overtaken', message: 'the member was back' };
 
-function roomWishes(
+function observedSpaceEffects(
   resources: ShadowResources,
-  onWish: OnWish,
+  onWish: OnProposedEffect,
 ): Pick<Effects, 'freeSpace' | 'weighDefragmentation' | 'defragment'> {
   const { host, clock } = resources;
   const weigh = async (signal: AbortSignal) =>
-    (await weighDatabases(resources, signal)).filter(isWorthAStall);
+    (await measureDatabases(resources, signal)).filter(shouldDefragmentAutomatically);
   const isFull = async () => {
     const neighbour = await host.neighbour();
     return neighbour.kind === 'answers' && neighbour.isFull;
@@ -225,7 +225,7 @@ function roomWishes(
       onWish('freeSpace', request);
       const look = async () =>
         (await isFull()) ? undefined : ({ kind: 'made', keptRevisions: null } as const);
-      return cameTrue(look, { clock, signal });
+      return awaitObservedEffect(look, { clock, signal });
     },
     weighDefragmentation: (_, signal) => weigh(signal),
     defragment: (request, signal) => {
@@ -235,7 +235,7 @@ function roomWishes(
         const isOver = !left.some(({ memberId }) => request.memberIds.includes(memberId));
         return isOver || (await isFull()) ? { members: [] } : undefined;
       };
-      return cameTrue(look, { clock, signal, everyMs: 60_000 });
+      return awaitObservedEffect(look, { clock, signal, everyMs: 60_000 });
     },
   };
 }

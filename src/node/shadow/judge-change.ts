@@ -1,13 +1,13 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
 import type { Fault } from '../../../machines/facts.ts';
-import type { MembershipChange, RaftLooks } from '../../../machines/membership/evidence.ts';
+import type { MembershipChange, RaftProgressPair } from '../../../machines/membership/evidence.ts';
 import { refuseChange } from '../../../machines/membership/refuse-change.ts';
 import type { Refusal } from '../../../machines/rules.ts';
 import { faultOf } from '../../etcd/client/etcd-fault.ts';
 import { firstWithQuorum } from '../../etcd/client/quorum-of.ts';
-import { observe, restsOnSilence } from '../../etcd/membership/change-membership.ts';
+import { assumesMemberIsDead, observe } from '../../etcd/membership/change-membership.ts';
 import { boundsOf, leaderTimeoutMs } from '../../etcd/membership/locked-work.ts';
-import { type NodeSight, peersOf } from '../../runtime/resources.ts';
+import { peersOf, type ReadOnlyNodeResources } from '../../runtime/resources.ts';
 
 /** A stand-in for the lock. An observing e2d takes no lock and has counted no changes. */
 const unlocked = {
@@ -39,7 +39,10 @@ type Request = Pick<
 export async function judgeChange(
   change: MembershipChange,
   { requiredSize, policy, endpoints: urls, clusterId }: Request,
-  { resources, signal }: { readonly resources: NodeSight; readonly signal: AbortSignal },
+  {
+    resources,
+    signal,
+  }: { readonly resources: ReadOnlyNodeResources; readonly signal: AbortSignal },
 ): Promise<Verdict> {
   const { endpoints, gossip, config, clock } = resources;
   const among = urls.map((url) => endpoints.at(url));
@@ -52,7 +55,7 @@ export async function judgeChange(
     const peers = () => peersOf(resources);
     const deps = { endpoint, endpoints, peers, requiredSize, policy, nodeName, clock, signal };
     const work = { deps, lock: unlocked, bounds: boundsOf(deps) };
-    const { evidence } = await observe(work, { asksRaft: restsOnSilence(change) });
+    const { evidence } = await observe(work, { asksRaft: assumesMemberIsDead(change) });
     const refusal = refuseChange(change, evidence, policy);
     if (refusal === null) return { kind: 'allowed' };
     const { raft, statuses } = evidence;
@@ -70,9 +73,9 @@ export async function judgeChange(
  * there was a real write between the two samples, which are then sufficient.
  */
 export function afterOneWrite(
-  { first, second }: RaftLooks,
+  { first, second }: RaftProgressPair,
   answering: readonly string[],
-): RaftLooks | null {
+): RaftProgressPair | null {
   if (second.commit > first.commit) return null;
   const commit = second.commit + 1;
   const match = Object.entries(second.match).map(([id, index]) => [

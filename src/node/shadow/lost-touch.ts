@@ -1,6 +1,6 @@
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { startLooking } from '../../clock/keep-looking.ts';
+import { startPolling } from '../../clock/keep-looking.ts';
 import type { Neighbour } from './neighbour.ts';
 
 /** How long the chart gets to pick up an etcd that answers: initially, and at most. */
@@ -27,7 +27,7 @@ export interface Touch {
 }
 
 /** Calls `onLost` once if the chart stays out of sync for too long. */
-export function watchTouch(
+export function watchChartSync(
   touch: Touch,
   {
     snapshot,
@@ -57,5 +57,5 @@ export function watchTouch(
     if (now.kind === 'answers') touch.vainLives = 0;
     return lookEveryMs;
   };
-  return startLooking(look, { clock, firstAfterMs: lookEveryMs });
+  return startPolling(look, { clock, firstAfterMs: lookEveryMs });
 }

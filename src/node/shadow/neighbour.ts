@@ -31,7 +31,7 @@ export type Neighbour =
 const lookEveryMs = 1_000;
 const answersWithinMs = 1_000;
 /** Probes slow down after repeated rejections, because etcd logs each failed connection. */
-const hangsUpForGood = { afterLooks: 3, lookEveryMs: 30_000 };
+const persistentRejection = { afterLooks: 3, lookEveryMs: 30_000 };
 
 /** Probes repeatedly while there are subscribers. A late subscriber gets the latest result. */
 export function neighbourAt$(
@@ -44,8 +44,8 @@ export function neighbourAt$(
   /** An etcd that exits also closes the connection, but only once. */
   const inContext = (seen: Neighbour): Neighbour => {
     hungUp = 'hangsUp' in seen ? hungUp + 1 : 0;
-    const isForGood = hungUp >= hangsUpForGood.afterLooks;
-    everyMs$.next(isForGood ? hangsUpForGood.lookEveryMs : lookEveryMs);
+    const isForGood = hungUp >= persistentRejection.afterLooks;
+    everyMs$.next(isForGood ? persistentRejection.lookEveryMs : lookEveryMs);
     return hungUp === 0 || isForGood ? seen : { kind: 'silent' };
   };
   return repeatProbe$({ everyMs$, scheduler }, () => abortable$(look)).pipe(

@@ -28,7 +28,7 @@ function watchNeighbour(resources: ShadowResources): Observable<NodeEvent> {
     }, first),
     filter(({ hasEnded }) => hasEnded),
     take(1),
-    concatMap(({ owner }) => reasonOfEnd(resources, owner)),
+    concatMap(({ owner }) => inferExitReason(resources, owner)),
     map((reason): NodeEvent => ({ type: 'etcd.exited', atMs: clock.nowMs(), reason })),
   );
   return merge(end$, NEVER);
@@ -37,7 +37,7 @@ function watchNeighbour(resources: ShadowResources): Observable<NodeEvent> {
 const answersWithinMs = 1_000;
 
 /** Asks the other members whether this one was removed, which makes etcd exit. */
-async function reasonOfEnd(
+async function inferExitReason(
   { endpoints, voters, own }: ShadowResources,
   owner: DataOwner | null,
 ): Promise<EtcdExitReason> {

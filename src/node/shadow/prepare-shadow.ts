@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { identityBeside, type SeenMember } from '../../../machines/lifecycle/identity-beside.ts';
+import { type SeenMember, shadowIdentity } from '../../../machines/lifecycle/identity-beside.ts';
 import type { Prepared } from '../../../machines/node/prepared.ts';
-import { heardNow } from '../../peers/unheard.ts';
+import { currentGossipState } from '../../peers/unheard.ts';
 import type { ShadowResources } from './shadow-host.ts';
 
 /**
@@ -20,7 +20,7 @@ export async function prepareShadow(
   const started = { name, peerUrl: urls.peerAdvertise, requiredSize, dataDir };
   const seen = await seenMember(resources, signal);
   const newNodeId = () => randomBytes(6).toString('hex');
-  const identity = identityBeside(started, { remembered, seen }, newNodeId);
+  const identity = shadowIdentity(started, { remembered, seen }, newNodeId);
   await host.writeIdentity(identity);
   if (identity.requiredSize > 1) resources.gossip ??= await resources.meetPeers(identity);
   const { data } = await host.surveyData();
@@ -28,7 +28,7 @@ export async function prepareShadow(
     identity,
     data,
     adoptedPid: resources.etcd?.pid ?? null,
-    ...heardNow(resources),
+    ...currentGossipState(resources),
     store: 'none',
     etcdVersion: neighbour.kind === 'answers' ? neighbour.version : 'unknown',
     lastEtcdVersion: null,

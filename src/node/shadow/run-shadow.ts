@@ -1,22 +1,22 @@
 import { access } from 'node:fs/promises';
 import { asyncScheduler } from 'rxjs';
 import { memberName } from '../../../machines/quorum.ts';
-import { wishInWords, wishOf } from '../../../machines/wishes.ts';
-import { tellRefusals } from '../../certificates/user-register.ts';
+import { shadowChangeMessage, wishOf } from '../../../machines/wishes.ts';
+import { logAuthRejections } from '../../certificates/user-register.ts';
 import { CertificateWatch } from '../../certificates/watch.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { createReadingPool } from '../../etcd/client/reading-endpoint.ts';
+import { createReadOnlyPool } from '../../etcd/client/reading-endpoint.ts';
 import type { Log } from '../../log/create-log.ts';
 import { compareMembers } from '../../member/compare-members.ts';
-import { dialledOwn } from '../../member/dialled-own.ts';
+import { localDialOverrides } from '../../member/dialled-own.ts';
 import { meetRealPeers } from '../../peers/real-peers.ts';
 import { membersKnownTo } from '../../runtime/cadence.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
 import { Owned } from '../../runtime/owned.ts';
-import { tellOnce } from '../../runtime/tell-once.ts';
+import { throttledLogger } from '../../runtime/tell-once.ts';
 import { toFault } from '../../runtime/to-fault.ts';
 import { type ComposedNode, composeNode } from '../compose.ts';
 import { failureOf } from '../failure.ts';
@@ -32,12 +32,12 @@ import {
   whenAborted,
 } from '../run-parts.ts';
 import { standsNow } from '../stands-now.ts';
-import { createShadowEffects, type OnWish } from './effects.ts';
-import { type Touch, watchTouch } from './lost-touch.ts';
+import { createShadowEffects, type OnProposedEffect } from './effects.ts';
+import { type Touch, watchChartSync } from './lost-touch.ts';
 import { withMissedEtcd } from './missed-etcd.ts';
 import { neighbourAt$ } from './neighbour.ts';
 import { createShadowObservers } from './observers.ts';
-import { ShadowHost, signOfActing } from './shadow-host.ts';
+import { activeMarkerPath, ShadowHost } from './shadow-host.ts';
 
 const onlyObserves = 'e2d only observes here, and changes nothing (--observe)';
 
@@ -75,7 +75,7 @@ export async function runShadow(
  * An observing e2d must not share a state dir with an active one, which its files would mislead.
  */
 async function refuseActingState({ stateDir }: NodeConfig): Promise<void> {
-  const isThere = await access(signOfActing(stateDir)).then(
+  const isThere = await access(activeMarkerPath(stateDir)).then(
     () => true,
     () => false,
   );
@@ -99,12 +99,12 @@ async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
   const settings = settingsOf(config, drawn());
   const journal = owned.add(recordingOf(config, settings, log), (one) => one.close());
   const inspection = new Inspection(systemClock);
-  const endpoints = await openReading(config, log, owned);
+  const endpoints = await openReadOnlyConnections(config, log, owned);
   const own = endpoints.at(config.urls.clientAdvertise);
   const host = new ShadowHost(config, neighbourAt$(own, asyncScheduler));
   owned.add(host.follow(log), (one) => one.unsubscribe());
   const gossipKeys = await openGossipKeys(config, log);
-  const onWish = wishTeller(log, () => node);
+  const onWish = proposedEffectLogger(log, () => node);
   const node: ComposedNode<ShadowHost> = composeNode({
     config,
     settings,
@@ -150,27 +150,31 @@ async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
     end();
   };
   const watched = { snapshot: () => driver.snapshot, neighbour: () => host.neighbour(), onLost };
-  owned.add(watchTouch(touch, { ...watched, clock: systemClock }), (one) => one.stop());
+  owned.add(watchChartSync(touch, { ...watched, clock: systemClock }), (one) => one.stop());
   driver.start();
   const last = await driver.ended;
   if (last.matches('failed')) throw failureOf(last, lastThrown);
 }
 
 /** Opens the only connections that an observing e2d has. All of them are read-only. */
-async function openReading(config: NodeConfig, log: Log, owned: Owned): Promise<EndpointPool> {
+async function openReadOnlyConnections(
+  config: NodeConfig,
+  log: Log,
+  owned: Owned,
+): Promise<EndpointPool> {
   const { tls, urls } = config;
   const parts = { caKeyFile: null, urls, clock: systemClock, log };
   const watch = tls && owned.add(await CertificateWatch.start(tls, parts), (one) => one.stop());
-  const onFault = tellRefusals({ clock: systemClock, log });
+  const onFault = logAuthRejections({ clock: systemClock, log });
   const shown = watch === null ? {} : { tls: watch.shown };
-  return createReadingPool({ dialled: dialledOwn(urls), onFault, ...shown });
+  return createReadOnlyPool({ dialled: localDialOverrides(urls), onFault, ...shown });
 }
 
 /**
  * Returns a function that logs each proposed effect, and again after an hour if it still applies.
  */
-function wishTeller(log: Log, node: () => ComposedNode<ShadowHost>): OnWish {
-  const tell = tellOnce((sentence) => log.info(sentence), systemClock);
+function proposedEffectLogger(log: Log, node: () => ComposedNode<ShadowHost>): OnProposedEffect {
+  const tell = throttledLogger((sentence) => log.info(sentence), systemClock);
   return (effect, input) => {
     const { identity, observation, answer } = node().driver.snapshot.context;
     const answered = answer.kind === 'answers' ? answer.members : [];
@@ -179,7 +183,7 @@ function wishTeller(log: Log, node: () => ComposedNode<ShadowHost>): OnWish {
       return member === undefined ? id : memberName(member);
     };
     const wish = wishOf(effect, input, { node: identity.name, nameOf });
-    if (wish !== null) tell(wishInWords(wish, input.reason.sentence));
+    if (wish !== null) tell(shadowChangeMessage(wish, input.reason.sentence));
   };
 }
 

@@ -8,14 +8,14 @@ import { findMissingDisk } from '../../disk/missing-disk.ts';
 import { unseen } from '../../disk/survey-disk.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { identityPath, readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.ts';
-import { surveyDataDir } from '../../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../etcd/data-dir/own-data.ts';
 import { findEtcd } from '../../etcd/process/adopt.ts';
 import { conditionOf, respondsAt } from '../../etcd/process/vital-signs.ts';
 import type { Log } from '../../log/create-log.ts';
 import { unheardFile } from '../../peers/unheard-file.ts';
-import type { EtcdProcess, HostSight, UnheardMemory, VitalSigns } from '../../runtime/host.ts';
+import type { EtcdProcess, ReadOnlyHost, UnheardMemory, VitalSigns } from '../../runtime/host.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
-import { DataPlace, nameFolder } from './data-place.ts';
+import { DataPlace, dataDirRemedy } from './data-place.ts';
 import type { Neighbour } from './neighbour.ts';
 
 const respondsWithinMs = 3_000;
@@ -24,7 +24,7 @@ const respondsWithinMs = 3_000;
  * The host of an observing e2d. It can see another manager's disk and etcd, but cannot change them.
  * It writes only its own notes, such as its identity, into the state dir.
  */
-export class ShadowHost implements HostSight {
+export class ShadowHost implements ReadOnlyHost {
   readonly snapshots = null;
   readonly certificates = null;
   readonly unheard: UnheardMemory;
@@ -58,7 +58,7 @@ export class ShadowHost implements HostSight {
   async #obstacleTo(neighbour: Neighbour): Promise<string | null> {
     if (neighbour.kind === 'answers') {
       const misplaced = await this.#place.note();
-      return misplaced && `${misplaced}: ${nameFolder}`;
+      return misplaced && `${misplaced}: ${dataDirRemedy}`;
     }
     if (neighbour.kind === 'gone' || neighbour.hangsUp === undefined) return null;
     const { clientAdvertise } = this.#config.urls;
@@ -83,7 +83,7 @@ export class ShadowHost implements HostSight {
     try {
       const missing = await findMissingDisk(dataDir, markPlaceOf(this.#config));
       if (missing !== null) return unseen({ kind: 'unknown', ...missing });
-      const survey = await surveyDataDir(dataDir, 'for-reading');
+      const survey = await inspectDataDir(dataDir, 'for-reading');
       const doubt = survey.data.kind === 'none' ? await this.#place.findDoubt() : null;
       return doubt === null ? survey : unseen({ kind: 'unknown', ...doubt });
     } catch (error) {
@@ -122,22 +122,22 @@ export class ShadowHost implements HostSight {
   }
 
   readIdentity(): Promise<Identity | null> {
-    return readIdentity(notesIn(this.#config.stateDir));
+    return readIdentity(observerStateDir(this.#config.stateDir));
   }
 
   writeIdentity(identity: Identity): Promise<void> {
-    return writeIdentity(notesIn(this.#config.stateDir), identity);
+    return writeIdentity(observerStateDir(this.#config.stateDir), identity);
   }
 }
 
 export type ShadowResources = NodeResources<ShadowHost>;
 
 /** Separate from where an active e2d keeps its files. */
-function notesIn(stateDir: string): string {
+function observerStateDir(stateDir: string): string {
   return join(stateDir, 'shadow');
 }
 
 /** Returns the path of a file that exists only in the state dir of an active e2d. */
-export function signOfActing(stateDir: string): string {
+export function activeMarkerPath(stateDir: string): string {
   return identityPath(stateDir);
 }

@@ -12,7 +12,7 @@ import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDataVersion } from '../../etcd/data-dir/data-version.ts';
 import { readV2Content } from '../../etcd/data-dir/v2-content.ts';
-import { withShared } from '../../etcd/flags/with-shared.ts';
+import { withClusterSettings } from '../../etcd/flags/with-shared.ts';
 import { probeDiskSpace } from '../../preflight/disk-space.ts';
 import { parseFlags, startWithFlags, type Trial } from './try-flags.ts';
 
@@ -37,7 +37,7 @@ export async function checkLaunch(
   config: Pick<NodeConfig, 'dataDir' | 'etcd'>,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
-  const trial = { binaries: launch.binaries, ...withShared(config.etcd, launch.flags) };
+  const trial = { binaries: launch.binaries, ...withClusterSettings(config.etcd, launch.flags) };
   const findings = [
     ...(await checkBinary(trial, launch, signal)),
     ...(await checkData(launch, { dataDir: config.dataDir, trial, signal })),

@@ -1,13 +1,13 @@
-import type { ClusterOrders } from '../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../machines/cluster-orders.ts';
 import { checkAlarms } from '../../../machines/preflight/alarms.ts';
 import { type Finding, warning } from '../../../machines/preflight/finding.ts';
 import { checkResize } from '../../../machines/preflight/membership.ts';
 import { checkQuorumMargin } from '../../../machines/preflight/quorum-margin.ts';
 import { checkHazards, launchSteps } from '../../../machines/preflight/versions.ts';
-import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
+import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
+import { probeCluster } from '../../etcd/membership/hand-over.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
 
 /** The preflight of a request to the whole cluster, from the CLI or from the control store. */
@@ -19,15 +19,15 @@ export interface RequestParts {
 
 /** Checks an upgrade, a downgrade, a settings change or a restart. */
 export async function checkRestarts(
-  { before, after }: Readonly<Record<'before' | 'after', ClusterOrders>>,
+  { before, after }: Readonly<Record<'before' | 'after', ClusterDesiredState>>,
   parts: RequestParts,
   checkNode: (plan: LaunchPlan) => Promise<readonly Finding[]>,
 ): Promise<readonly Finding[]> {
   // The checks on the node can take minutes, so the cluster is checked after them.
   const ofNode = await checkNode({ steps: launchSteps(after) });
-  const margin = checkQuorumMargin(await lookAtCluster(parts, parts.signal));
-  const { version } = settingsOrdered(after);
-  const isNewVersion = version !== undefined && version !== settingsOrdered(before).version;
+  const margin = checkQuorumMargin(await probeCluster(parts, parts.signal));
+  const { version } = lastRequestedSettings(after);
+  const isNewVersion = version !== undefined && version !== lastRequestedSettings(before).version;
   return [
     ...(await probeAlarms(parts)),
     ...margin.map(asWaiting),
@@ -51,11 +51,11 @@ function asWaiting(finding: Finding): Finding {
 /** Checks a resize. Going back to the size that the cluster last reached is never blocked. */
 export async function checkSize(
   size: number,
-  { requiredSize }: ClusterOrders,
+  { requiredSize }: ClusterDesiredState,
   parts: RequestParts,
 ): Promise<readonly Finding[]> {
   if (size === requiredSize) return [];
-  const sight = await lookAtCluster(parts, parts.signal);
+  const sight = await probeCluster(parts, parts.signal);
   return [...(await probeAlarms(parts)), ...checkResize(size, sight)];
 }
 

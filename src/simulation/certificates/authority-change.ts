@@ -18,7 +18,7 @@ const bounds = { timeoutMs: 2_000 };
  * An operator rotates the cluster's CA, like `e2d pki rotate`. Each phase starts once all members
  * have finished the previous one, and the rotation continues through any faults.
  */
-export const authorityChange: Inject = (world, { strength }) => {
+export const caRotationFault: Inject = (world, { strength }) => {
   if (world.authorityPhase !== null) return null;
   world.authorityPhase = 'trust-both';
   const mayCallOff = strength < 0.2;

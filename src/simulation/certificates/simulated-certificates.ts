@@ -8,7 +8,7 @@ import {
 } from '../../../machines/certificates/progress.ts';
 import type { Member } from '../../../machines/facts.ts';
 import type { TrustReport } from '../../../machines/membership/refuse-restart.ts';
-import { keepLooking } from '../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { CertificateManager, OwnMember } from '../../runtime/host.ts';
 import { hostOf } from '../../runtime/host-of.ts';
@@ -24,7 +24,7 @@ const timeoutMs = 2_000;
  * During a rotation, an unchanged report is written again after this many checks. A client may have
  * deleted it, and the rotation waits for a report from every member.
  */
-const tellAgainAfter = 20;
+const republishAfterChecks = 20;
 
 export interface SimulatedCertificatesParts {
   readonly life: E2dProcess;
@@ -68,7 +68,7 @@ export class SimulatedCertificates implements CertificateManager {
         this.#phase = await readPhase(own, { signal, timeoutMs });
         const report = { phase: this.#phase, progress: this.#progress() };
         looksSince += 1;
-        const isDue = this.#isUnderWay && looksSince >= tellAgainAfter;
+        const isDue = this.#isUnderWay && looksSince >= republishAfterChecks;
         if (JSON.stringify(report) === told && !isDue) return;
         const bounds = { signal, timeoutMs };
         await this.#parts.life.reach(() => writeReport(own, id, { report, bounds }), true);
@@ -77,7 +77,7 @@ export class SimulatedCertificates implements CertificateManager {
       }).catch(() => undefined);
       return this.#isUnderWay ? lookEveryMs.busy : lookEveryMs.idle;
     };
-    return keepLooking(look, this.#parts.life.time, signal);
+    return pollUntilAborted(look, this.#parts.life.time, signal);
   }
 
   /** Does nothing, because certificates outlast any simulation run. */

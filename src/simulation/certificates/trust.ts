@@ -10,7 +10,7 @@ export interface CertificateFiles {
   inEtcd: Trust;
 }
 
-export function filesOfOld(): CertificateFiles {
+export function oldCaFiles(): CertificateFiles {
   return { trusted: 'old', issuer: 'old', inEtcd: 'old' };
 }
 

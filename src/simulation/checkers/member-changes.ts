@@ -18,7 +18,7 @@ interface Removed {
 }
 
 /** Adding this many learners within a minute is always a violation. */
-const mostAdditions = 12;
+const learnerAdditionLimit = 12;
 /**
  * The fraction of a timeout that must have passed. A node's clock may drift, and it pauses between
  * probes.
@@ -72,7 +72,7 @@ export class MemberChanges implements Checker {
   /** Checks that learners are not added repeatedly without success (S23). */
   #checkPersistence(event: ConfigChangeEvent): void {
     const lately = [...this.#addedAtMs.values()].filter((atMs) => atMs > event.atMs - 60_000);
-    if (lately.length !== mostAdditions) return;
+    if (lately.length !== learnerAdditionLimit) return;
     this.#blame('S23', event, `it is the learner number ${lately.length} within a minute`);
   }
 

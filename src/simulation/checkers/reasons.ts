@@ -24,7 +24,7 @@ const observers: ReadonlySet<string> = new Set([
 ]);
 
 /** The minimum length of a message that counts as a reason. */
-const shortestSentence = 11;
+const minReasonLength = 11;
 
 /** Checks that every effect starts with a rule and a message that explain it. */
 export class Reasons implements Checker {
@@ -35,7 +35,7 @@ export class Reasons implements Checker {
       if (effect.kind !== 'start') continue;
       if (observers.has(effect.src)) continue;
       const { sentence: why = '' } = ownReasonOf(effect) ?? {};
-      if (why.length >= shortestSentence) continue;
+      if (why.length >= minReasonLength) continue;
       const sentence = `${machine.name} began ${effect.id} without a reason`;
       this.violations.push({ rule: 'reason', sentence, atMs: machine.world.time.nowMs() });
     }

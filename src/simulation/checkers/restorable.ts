@@ -3,7 +3,7 @@ import { writesIn } from '../etcd/writes.ts';
 import { writesOf } from '../store/make-again.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
 import type { World } from '../world.ts';
-import { intactSnapshots, segmentsBehind } from './stored-changes.ts';
+import { intactSnapshots, segmentsAfterSnapshot } from './stored-changes.ts';
 
 /** A disk or a backup from which a cluster could be rebuilt. */
 export interface Restorable {
@@ -50,7 +50,7 @@ function readableLogs(store: SimulatedStore, lineage: string): readonly E2dEntry
 /** Returns the writes in the undamaged segments of these snapshots' change logs, by revision. */
 function intactChanges(store: SimulatedStore, logs: readonly E2dEntry[]) {
   const changes = logs
-    .flatMap((entry) => segmentsBehind(entry, store))
+    .flatMap((entry) => segmentsAfterSnapshot(entry, store))
     .flatMap(([, { isCut, isForeign, changes }]) => (isCut || isForeign ? [] : changes));
   return new Map(changes.map((change) => [change.revision, writesOf([change])]));
 }

@@ -1,5 +1,10 @@
-import { parseMomentName } from '../../../machines/backup/snapshot-id.ts';
-import type { BootstrapPlan, ClusterId, Identity, RestoreOrder } from '../../../machines/facts.ts';
+import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
+import type {
+  BootstrapPlan,
+  ClusterId,
+  Identity,
+  OperatorRestoreRequest,
+} from '../../../machines/facts.ts';
 import type { RuleId } from '../../../machines/rules.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
 import type { DataDir } from '../etcd/disk.ts';
@@ -33,7 +38,7 @@ export class Restores implements Checker {
     { readonly machine: SimulatedMachine; readonly wiped: number }
   >();
   /** The kinds of request that an operator has made. */
-  readonly #requested = new Set<RestoreOrder['kind']>();
+  readonly #requested = new Set<OperatorRestoreRequest['kind']>();
   readonly #told = new Set<DataDir>();
 
   constructor(world: () => World) {
@@ -85,7 +90,7 @@ export class Restores implements Checker {
     }
     if (order.snapshotId === null || order.snapshotId === snapshotId) return;
     // `ID@REVISION` names a state, and an older snapshot with its changes may lead there too.
-    if (parseMomentName(order.snapshotId).revision === keyspace.revision) return;
+    if (parseRestorePointName(order.snapshotId).revision === keyspace.revision) return;
     this.#blame(
       'S4',
       `${machine} was told ${order.snapshotId}, and took ${snapshotId} (${keyspace.sha256})`,

@@ -19,7 +19,7 @@ type Change = Extract<WorldEvent, { readonly kind: 'objectCreated' | 'objectRemo
  * only its own data, under its own lineage. It never prunes a snapshot of another lineage, its own
  * newest snapshot, or its own newest verified one.
  */
-export class StoreKept implements Checker {
+export class BackupRetentionChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
   /** When each snapshot was finished, in true time rather than by a machine's clock. */

@@ -42,7 +42,7 @@ export class StoredChanges implements Checker {
     const has = new Set(keyspace.writes);
     const [lacking] = intactSnapshots(store)
       .filter(({ record }) => record.lineage === lineage)
-      .flatMap((entry) => segmentsBehind(entry, store))
+      .flatMap((entry) => segmentsAfterSnapshot(entry, store))
       .filter(([key, { isForeign }]) => shown.includes(key) && !isForeign)
       .filter(([, { closedAtMs }]) => !world.isForgotten({ atMs: closedAtMs }))
       .flatMap(([, { changes }]) => changes)
@@ -93,13 +93,13 @@ function segmentFolder({ id, record }: E2dEntry): string {
   return `${lineageFolder(record.lineage)}${id}/`;
 }
 
-export function segmentsBehind(entry: E2dEntry, { segments }: SimulatedStore) {
+export function segmentsAfterSnapshot(entry: E2dEntry, { segments }: SimulatedStore) {
   return segments.filter(([key]) => key.startsWith(segmentFolder(entry)));
 }
 
 /** Returns the writes restorable from a snapshot, plus those after a gap that a fault caused. */
 function writesFrom(entry: IntactSnapshot, store: SimulatedStore): readonly string[] {
-  const behind = segmentsBehind(entry, store);
+  const behind = segmentsAfterSnapshot(entry, store);
   const isDamaged = [...store.damagedSegments].some((key) => key.startsWith(segmentFolder(entry)));
   const listed = behind.map(([key]) => ({ key, sizeBytes: 0 }));
   const joined = new Set(chainOf(entry.record, listed, []).segments.map(({ key }) => key));

@@ -27,13 +27,13 @@ export class TrueState implements Checker {
     const { machine, keyspace } = event;
     const logs = [...this.#seen].filter(({ clusterId }) => clusterId === keyspace.clusterId);
     // There are no logs for foreign clusters whose snapshots were planted in the backup store.
-    if (logs.length === 0 || logs.some((data) => cameThrough(data, keyspace))) return;
+    if (logs.length === 0 || logs.some((data) => logReachesKeyspace(data, keyspace))) return;
     const sentence = `${machine} chose keys that the cluster never had at revision ${keyspace.revision}`;
     this.violations.push({ rule: 'S4', sentence, atMs: this.#world().time.nowMs() });
   }
 }
 
-function cameThrough({ log, commit }: DataDir, { revision, keys }: Keyspace): boolean {
+function logReachesKeyspace({ log, commit }: DataDir, { revision, keys }: Keyspace): boolean {
   const state = new StateMachine();
   for (const { command } of log.slice(0, commit)) {
     if (state.revision >= revision) break;

@@ -1,4 +1,4 @@
-import type { RoomReport } from '../../../machines/status-report.ts';
+import type { QuotaUsageReport } from '../../../machines/status-report.ts';
 import type {} from '../../etcd/client/endpoint.ts';
 import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { Command } from './commands.ts';
@@ -21,7 +21,7 @@ export class DatabaseSize {
     return emptyBytes + this.#entries * entryBytes + this.#historyBytes + this.#freeBytes;
   }
 
-  get room(): RoomReport {
+  get room(): QuotaUsageReport {
     const sizeBytes = this.bytes;
     return { sizeBytes, inUseBytes: sizeBytes - this.#freeBytes, quotaBytes };
   }

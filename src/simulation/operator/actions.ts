@@ -1,4 +1,4 @@
-import { filesOfOld } from '../certificates/trust.ts';
+import { oldCaFiles } from '../certificates/trust.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
 import type { Node } from './step.ts';
@@ -68,7 +68,7 @@ export function replaceMachine(world: World, machine: SimulatedMachine): void {
   machine.disk.wipe();
   forgetCluster(machine);
   const peer = world.machines.find(({ isGone }) => !isGone);
-  machine.certificates = peer?.certificates ?? filesOfOld();
+  machine.certificates = peer?.certificates ?? oldCaFiles();
   machine.isGone = false;
   machine.repairService();
 }

@@ -1,6 +1,6 @@
-import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RankedSource, SurvivorStatus } from '../../../machines/recovery/rank-sources.ts';
-import { refuseOrder } from '../../../machines/restore-requests/refuse-request.ts';
+import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-request.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Invocation } from '../../cli/command.ts';
 import { restoreCommands } from '../../cli/restore/commands.ts';
@@ -22,7 +22,7 @@ import type { Node } from './step.ts';
 
 /** A command's request to its node, and what the command printed before it asked to confirm. */
 interface Request {
-  readonly order: RestoreOrder;
+  readonly order: OperatorRestoreRequest;
   readonly loss: StatedLoss;
   /** The other sources in the table of `e2d recover`, the most complete first. */
   readonly otherSources?: readonly string[];
@@ -140,7 +140,7 @@ async function restore({ machine, report }: Node, invocation: Invocation): Promi
 function submit(world: World, { life, name }: SimulatedMachine, { order, loss }: Request): void {
   if (life === null) throw refused('e2d does not run here.', 'Start it.');
   const { driver } = life.node;
-  const obstacle = refuseOrder(driver.snapshot.context, order);
+  const obstacle = refuseRestoreRequest(driver.snapshot.context, order);
   if (obstacle !== null) throw refused(`${obstacle}.`, 'Nothing was changed.');
   if (order.kind !== 'callOff') world.happened({ kind: 'confirmed', loss });
   world.happened({ kind: 'ordered', machine: name, order });

@@ -1,7 +1,7 @@
 import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
 import type { Leg } from '../../../machines/backup/planner/types.ts';
 import { eventLine } from '../../backup/chain/event-lines.ts';
-import { brokenBetween } from '../../backup/chain/read-chain.ts';
+import { damagedSegmentError } from '../../backup/chain/read-chain.ts';
 import { RunningHash } from '../../backup/chain/running-hash.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { type Keyspace, sealed } from '../etcd/keyspace.ts';
@@ -13,7 +13,7 @@ const unknownSeconds = 60;
 /**
  * Reads the changes of one leg of a restore plan. Throws `E2D_CHAIN_BROKEN` like the real reader.
  */
-export async function changesAlong(
+export async function readLegChanges(
   { snapshotId, chain, first, last }: Leg,
   backup: BackupReader,
   read: (key: string) => Promise<StoredBody>,
@@ -24,7 +24,7 @@ export async function changesAlong(
   let hash =
     start && wanted[0]?.first === start.revision + 1 ? RunningHash.from(start, null) : null;
   const broken = ({ key, first: from }: Segment) =>
-    brokenBetween({ safe: from - 1, last: chain.last }, `${key} cannot be used`);
+    damagedSegmentError({ safe: from - 1, last: chain.last }, `${key} cannot be used`);
   const bodies = await Promise.all(wanted.map(({ key }) => read(key)));
   const changes = wanted.flatMap((segment, at) => {
     const body = bodies[at];

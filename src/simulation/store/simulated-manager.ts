@@ -1,11 +1,15 @@
 import type { Observable } from 'rxjs';
-import { newestIfCurrent, ordinalAfter, pastOf } from '../../../machines/backup/past.ts';
+import {
+  newestIfCurrent,
+  ordinalAfter,
+  storedLineageState,
+} from '../../../machines/backup/past.ts';
 import { planRetention } from '../../../machines/backup/retention.ts';
 import type {
   FollowedChanges,
-  ProofStatus,
   PruneResult,
-  SnapshotProof,
+  RestoreTestStatus,
+  SnapshotRestoreTest,
   StoredChanges,
   StoreReading,
   TakenSnapshot,
@@ -21,10 +25,16 @@ import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts
 import type { MemberStatus } from '../../../machines/facts.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
-import { begunKey, dataKey, metaKey, proofKey, recordKey } from '../../backup/catalogue/layout.ts';
+import {
+  dataKey,
+  metaKey,
+  proofKey,
+  recordKey,
+  uploadMarkerKey,
+} from '../../backup/catalogue/layout.ts';
 import { listChainFolders, removeChain } from '../../backup/chain/chain-folders.ts';
 import { ChangeKeeper, type LogOwner } from '../../backup/change-log/change-keeper.ts';
-import { continueBehind } from '../../backup/change-log/continue-behind.ts';
+import { findLogToContinue } from '../../backup/change-log/continue-behind.ts';
 import type { BegunSnapshot } from '../../backup/change-log/log-start.ts';
 import { proofStatus } from '../../backup/snapshots/proof-status.ts';
 import { candidatesIn, readingOf } from '../../backup/snapshots/read-store.ts';
@@ -107,7 +117,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   async #take(request: SnapshotRequest, { signal, onBegun }: Taking): Promise<TakenSnapshot> {
     const { endpoint, lineage } = request;
     const seen = await this.#access.list({ signal });
-    const listed = pastOf(seen, lineage);
+    const listed = storedLineageState(seen, lineage);
     const before = await endpoint.status({ signal });
     const { members: voters } = await endpoint.memberList({ signal });
     const now = { ...positionOf(before), members: voters, encryptionKeyId: null };
@@ -115,7 +125,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     if (current !== null && current.id !== request.replaces) return this.#taken('skipped', current);
     const snapshots = { ...this.#access.view, config: this.#config };
     const continuing = { ...request, snapshots, listing: seen, clock: this.#life.time, signal };
-    const behind = request.mayContinue && (await continueBehind(listed, now, continuing));
+    const behind = request.mayContinue && (await findLogToContinue(listed, now, continuing));
     if (behind) return { ...this.#taken('continued', behind.record), atMs: behind.atMs };
     const { abandonedId } = this.#changes;
     const changes = await changesIn(snapshots, { ...request, seen, abandonedId, signal });
@@ -176,7 +186,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const { id, lineage, stored } = record;
     const create = (key: string, body: StoredBody) =>
       this.#access.create(key, body, { lineage, signal });
-    await create(begunKey(id), { kind: 'begun' });
+    await create(uploadMarkerKey(id), { kind: 'begun' });
     const { sizeBytes } = stored;
     await create(dataKey(id), { kind: 'data', keyspace, sizeBytes, damage: null });
     const written = await this.#access.read(dataKey(id), { signal });
@@ -218,19 +228,19 @@ export class SimulatedSnapshotManager implements SnapshotManager {
 
   async #remove(id: string, lineage: string, signal: AbortSignal): Promise<void> {
     const rest = [...this.#store.objects.keys()].filter(
-      (key) => folderOf(key) === id && key !== metaKey(id) && key !== begunKey(id),
+      (key) => folderOf(key) === id && key !== metaKey(id) && key !== uploadMarkerKey(id),
     );
-    for (const key of [metaKey(id), ...rest, begunKey(id)]) {
+    for (const key of [metaKey(id), ...rest, uploadMarkerKey(id)]) {
       await this.#access.remove(key, { lineage, signal });
     }
   }
 
-  async proofs(lineage: string, signal: AbortSignal): Promise<ProofStatus> {
+  async proofs(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus> {
     const own = await this.#ownEntries(lineage, signal);
     return proofStatus(own, this.#life.time.wallTime());
   }
 
-  async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotProof> {
+  async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
     const { entries } = await this.#access.list({ signal });
     const entry = findEntry(entries, snapshotId);
     const lineage = isE2dEntry(entry) ? entry.record.lineage : '';

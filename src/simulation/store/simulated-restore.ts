@@ -4,11 +4,11 @@ import type { BootstrapPlan } from '../../../machines/facts.ts';
 import { dataKey } from '../../backup/catalogue/layout.ts';
 import {
   chooseFromListing,
-  findFit,
+  findUsableSnapshot,
   type ListingParts,
   queryForPinned,
 } from '../../backup/restore/choose-from-listing.ts';
-import type { Mate } from '../../backup/restore/living-mates.ts';
+import type { ClusterPeer } from '../../backup/restore/living-mates.ts';
 import { RepeatedFailure } from '../../backup/restore/repeated-failure.ts';
 import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { followPlan } from '../../backup/snapshots/follow-plan.ts';
@@ -17,7 +17,7 @@ import type { ChoiceRequest, ChosenSnapshot } from '../../runtime/host.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOn } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
-import { changesAlong, withChanges } from './make-again.ts';
+import { readLegChanges, withChanges } from './make-again.ts';
 import type { SimulatedStore } from './simulated-store.ts';
 import { StoreAccess } from './store-access.ts';
 
@@ -75,7 +75,7 @@ export async function fetchAhead(
   parts: RestoreParts,
 ): Promise<{ readonly id: string; readonly keyspace: Keyspace } | null> {
   const { listing, contents } = await listed(lineages, parts);
-  const id = await findFit(listing);
+  const id = await findUsableSnapshot(listing);
   return id === null ? null : { id, keyspace: contentOf(id, contents) };
 }
 
@@ -143,12 +143,12 @@ async function fetchContent(
     throw new E2dError(`${entry.id} is damaged.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
   }
   if (legs.length === 0) return body.keyspace;
-  const changes = await Promise.all(legs.map((leg) => changesAlong(leg, backup, read)));
+  const changes = await Promise.all(legs.map((leg) => readLegChanges(leg, backup, read)));
   return withChanges(body.keyspace, changes.flat());
 }
 
 async function refuseWhileMembersAnswer(
-  members: readonly Mate[],
+  members: readonly ClusterPeer[],
   { life, signal }: RestoreParts,
 ): Promise<void> {
   const { address, world } = life.machine;

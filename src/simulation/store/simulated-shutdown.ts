@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
-import { begunKey, dataKey, metaKey, recordKey } from '../../backup/catalogue/layout.ts';
+import { dataKey, metaKey, recordKey, uploadMarkerKey } from '../../backup/catalogue/layout.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import type { ShutdownHost } from '../../shutdown/shutdown-host.ts';
 import { shutdownDirectory } from '../../shutdown/shutdown-log.ts';
@@ -44,7 +44,7 @@ export function simulatedShutdownHost(life: E2dProcess, store: SimulatedStore): 
       const { record, keyspace } = snapshotOf(await readData(), newest, life);
       const { id, lineage, stored } = record;
       const body = { kind: 'data', keyspace, sizeBytes: stored.sizeBytes, damage: null } as const;
-      await access.create(begunKey(id), { kind: 'begun' }, { lineage, signal });
+      await access.create(uploadMarkerKey(id), { kind: 'begun' }, { lineage, signal });
       await access.create(dataKey(id), body, { lineage, signal });
       await access.create(recordKey(id), { kind: 'record', record }, { lineage, signal });
       await access.create(metaKey(id), { kind: 'meta' }, { lineage, signal });

@@ -1,6 +1,9 @@
 import type { StoredRevision } from '../../../machines/backup/chain.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
-import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type {
+  RestoreTestRecord,
+  SnapshotRecord,
+} from '../../../machines/backup/snapshot-record.ts';
 import { dataKey, metaKey, recordKey } from '../../backup/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 
@@ -36,7 +39,7 @@ export type StoredBody =
   | { readonly kind: 'begun' | 'meta' | 'coverage' }
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'record'; record: SnapshotRecord }
-  | { readonly kind: 'proof'; readonly proof: ProofRecord }
+  | { readonly kind: 'proof'; readonly proof: RestoreTestRecord }
   | ({ readonly kind: 'data' } & StoredData);
 
 export type Objects = ReadonlyMap<string, StoredBody>;
@@ -60,7 +63,7 @@ export function folderOf(key: string): string {
 }
 
 /** Returns a snapshot's latest restore test. Their names sort by time. */
-function latestProof(objects: Objects, id: string): ProofRecord | null {
+function latestProof(objects: Objects, id: string): RestoreTestRecord | null {
   const proofs = [...objects]
     .filter(([key, { kind }]) => kind === 'proof' && folderOf(key) === id)
     .sort(([a], [b]) => (a < b ? 1 : -1));

@@ -13,7 +13,7 @@ import { parsePause } from '../../../src/etcd/membership/pause.ts';
 import { checkOrder, writeOrder } from '../../../src/etcd/membership/restore-order.ts';
 import { writeRestoredRecord } from '../../../src/etcd/membership/restored-record.ts';
 import { readRotationRegister } from '../../../src/etcd/pki/rotation-register.ts';
-import { warrantFor } from '../../../src/etcd/pki/warrant.ts';
+import { signRotation } from '../../../src/etcd/pki/warrant.ts';
 import { readE2dUsers } from '../../../src/etcd/users/e2d-users.ts';
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -39,7 +39,7 @@ function holding(key: string, value: string): EtcdEndpoint {
 }
 
 /** Checks that a value is safe to show to operators and send to other nodes. */
-function showable(told: unknown): void {
+function assertDisplayable(told: unknown): void {
   for (const text of JSON.stringify(told).match(/"(?:[^"\\]|\\.)*"/g) ?? []) {
     const said = String(JSON.parse(text));
     if (said.length > 256) throw new Error(`a text of ${said.length} characters was believed`);
@@ -57,7 +57,7 @@ function target(
     corpus: corpus.map((one) => JSON.stringify(one)),
     syntax: 'json',
     feed: async (input, random) =>
-      showable(await read(Buffer.from(input).toString('utf8'), random)),
+      assertDisplayable(await read(Buffer.from(input).toString('utf8'), random)),
     expected: (error) => error instanceof EtcdFault,
   };
 }
@@ -120,7 +120,7 @@ function rotationCorpus(): readonly string[] {
   });
   const at = '2026-11-21T10:00:00.000Z';
   const change = { id: 'r', old: written(old), new: written(next) };
-  const warrant = warrantFor(change, oldKey);
+  const warrant = signRotation(change, oldKey);
   const known = { ...change, warrant, beganAt: at, phaseBeganAt: at };
   const report = {
     node: 'a',

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { examine, examineAuthorities } from '../../../src/pki/examine.ts';
-import { expiryOf, expirySentence } from '../../../src/pki/expiry.ts';
+import { expiryOf, expiryWarning } from '../../../src/pki/expiry.ts';
 import { toPem } from '../../../src/pki/pem.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -52,7 +52,7 @@ function look(pem: string): void {
     if (/\p{Cc}/u.test(sentence)) throw new Error('control characters in a sentence');
   }
   const expiry = expiryOf(readCertificates(pem), now);
-  if (expiry !== null) expirySentence('/p', expiry, '');
+  if (expiry !== null) expiryWarning('/p', expiry, '');
 }
 
 const pems: Target = {

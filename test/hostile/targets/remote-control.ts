@@ -16,7 +16,7 @@ const limits = { handshakeMs: 400, idleMs: 400, wholeMs: 600 };
 const noAnswer = new Error('no answer');
 
 /** Returns a TLS ClientHello. */
-function firstWords(): Promise<Buffer> {
+function tlsClientHello(): Promise<Buffer> {
   return new Promise((resolve) => {
     const wire = new Duplex({
       read: () => undefined,
@@ -150,7 +150,7 @@ type Speak = (port: number, input: Uint8Array, random: SeededRandom) => Promise<
 const strangers = remote(
   {
     name: 'remote control handshakes',
-    corpus: [await firstWords(), '{"method":"status"}\n', 'GET / HTTP/1.1\r\n\r\n'],
+    corpus: [await tlsClientHello(), '{"method":"status"}\n', 'GET / HTTP/1.1\r\n\r\n'],
     words: [Buffer.from('160301', 'hex'), Buffer.from('ffff', 'hex'), Buffer.from('1503030002')],
   },
   async (port, input, random) => {

@@ -8,7 +8,7 @@ import { parseOsRelease } from '../../../src/etcd/binaries/apt-suites.ts';
 import { readCached } from '../../../src/etcd/binaries/cache.ts';
 import { parseEtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { readIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
-import { surveyDataDir } from '../../../src/etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../../src/etcd/data-dir/own-data.ts';
 import { acquireStateLock } from '../../../src/etcd/data-dir/state-lock.ts';
 import { readWalFiles } from '../../../src/etcd/data-dir/wal-files.ts';
 import { readPidFile } from '../../../src/etcd/process/pid-file.ts';
@@ -138,7 +138,7 @@ const dataDirs = inFolder(
     await mkdir(join(member, 'snap'), { recursive: true });
     await writeFile(join(member, 'wal', `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`), input);
     await writeFile(join(member, 'snap', 'db'), input);
-    await surveyDataDir(folder);
+    await inspectDataDir(folder);
   },
 );
 

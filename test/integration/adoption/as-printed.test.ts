@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { obstacleToBoot } from '../../support/booted-machine.ts';
+import { bootBlocker } from '../../support/booted-machine.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { printed } from '../../support/printed-blocks.ts';
 import { AdoptingMachine } from './adopting-machine.ts';
@@ -27,7 +27,7 @@ ExecStart=/opt/first/etcd --name 5f3a91c2 --data-dir /var/lib/e2d --listen-clien
 WantedBy=multi-user.target
 `;
 
-describe.skipIf(obstacleToBoot() !== null)('the migration guides', () => {
+describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
   let machine: AdoptingMachine;
 
   beforeAll(async () => {

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { obstacleToBoot } from '../../support/booted-machine.ts';
+import { bootBlocker } from '../../support/booted-machine.ts';
 import { AdoptingMachine } from './adopting-machine.ts';
 import { issue, startKubelet, staticPod } from './kubelet.ts';
 
@@ -62,7 +62,7 @@ while true; do /usr/local/bin/etcd & wait $!; done
 `;
 }
 
-describe.skipIf(obstacleToBoot() !== null)('a Kubernetes node', () => {
+describe.skipIf(bootBlocker() !== null)('a Kubernetes node', () => {
   let machine: AdoptingMachine;
 
   beforeAll(async () => {

@@ -5,7 +5,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { startPlainEtcd } from '../../support/plain-etcd.ts';
 import { identityOf } from '../../support/recovery.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -73,7 +73,7 @@ test('an adopted etcd gets a second and third member, and then new settings', as
 });
 
 test('an adopted etcd is restored from a snapshot', async () => {
-  const { shelf, remove } = fileShelf();
+  const { shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const { cluster, node } = await adopted('3.5.30', { flags: shelf.flags });
   const { id } = await shelf.hasSnapshot((await node.gateway.status()).revision, { cluster });

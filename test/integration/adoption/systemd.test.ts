@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { obstacleToBoot } from '../../support/booted-machine.ts';
+import { bootBlocker } from '../../support/booted-machine.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { AdoptingMachine } from './adopting-machine.ts';
 
-const obstacle = obstacleToBoot();
+const obstacle = bootBlocker();
 const hosts = { n1: '127.0.0.11', n2: '127.0.0.12', n3: '127.0.0.13' };
 const names = Object.keys(hosts) as (keyof typeof hosts)[];
 const everyone = `ETCDCTL_ENDPOINTS=${Object.values(hosts)

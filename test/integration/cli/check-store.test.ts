@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StoreReport } from '../../../src/backup/store/check-store.ts';
 import { callE2d } from '../../support/call-e2d.ts';
-import { fileShelf, s3Shelf } from '../../support/shelf.ts';
+import { fileTestStore, s3Shelf } from '../../support/shelf.ts';
 
 async function startBucket() {
   const { server, shelf } = await s3Shelf();
@@ -17,7 +17,7 @@ async function startBucket() {
 }
 
 test('a directory passes, and is empty afterwards', async () => {
-  const { folder, shelf, remove } = fileShelf();
+  const { folder, shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const { exit, out } = await callE2d('snapshot', 'check-store', ...shelf.access);
   expect(out).toMatch(/^The backup store file:.* passed all checks\.\n[\s\S]*Listing +passed/);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { obstacleToCuts } from '../../../src/playground/network.ts';
+import { partitionBlocker } from '../../../src/playground/network.ts';
 import { printed } from '../../support/printed-blocks.ts';
 import { childEnvironment } from '../../support/test-node.ts';
 
@@ -141,7 +141,7 @@ docker5() { container 5 "$@"; }
 docker6() { container 6 "$@"; }
 sleep 1000 & echo $! > "$folder/cke.pid"`;
 
-describe.skipIf(obstacleToCuts() !== null)(
+describe.skipIf(partitionBlocker() !== null)(
   'the commands in the docs, run on an isolated machine',
   () => {
     test('the README starts three nodes and replaces a lost disk', async () => {

@@ -146,7 +146,7 @@ describe('a table with a new schema version', () => {
     await openWith(space, { people: second });
     // This read makes the program reload the schema, so the delayed read finds it already loaded.
     await expect(old.people.get(1)).rejects.toMatchObject({ code: 'schema' });
-    for (const goOn of held) goOn();
+    for (const resumeIncompleteStatus of held) resumeIncompleteStatus();
     expect(await late).toBe('schema');
   });
 

@@ -5,7 +5,7 @@ import type { AptSuite } from '../../../src/etcd/binaries/apt-suites.ts';
 import { parseVersionPin, supportOf } from '../../../src/etcd/binaries/etcd-version.ts';
 import { installEtcd } from '../../../src/etcd/binaries/install.ts';
 import { installFromSuites } from '../../../src/etcd/binaries/install-packages.ts';
-import { askVersion, firstExecutable } from '../../../src/etcd/binaries/probe-binaries.ts';
+import { firstExecutable, readBinaryVersion } from '../../../src/etcd/binaries/probe-binaries.ts';
 import type { EtcdInstallProgress } from '../../../src/etcd/binaries/progress.ts';
 import { type FakeSuite, suiteOf, writeRepository } from './apt-repository.ts';
 import { temporaryFolder } from './fake-etcd.ts';
@@ -110,7 +110,7 @@ describe.skipIf(aptGet === null)(
       const installed = await installEtcd({ cacheDir, env, signal, onProgress });
       expect(supportOf(installed.version)).toBe('supported');
       expect(installed.source).toMatch(/^packages etcd-server and etcd-client /);
-      expect(await askVersion(installed.etcd, signal)).toBe(installed.version);
+      expect(await readBinaryVersion(installed.etcd, signal)).toBe(installed.version);
       expect(await readdir(cacheDir)).toEqual([installed.version]);
       expect(events[0]).toMatchObject({ kind: 'refused', source: 'official releases' });
       expect(events.at(-1)).toMatchObject({ kind: 'installed', version: installed.version });

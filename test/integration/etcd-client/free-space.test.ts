@@ -10,7 +10,7 @@ import { changeMembership } from '../../../src/etcd/membership/change-membership
 import { writeClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
 import type { MembershipDeps } from '../../../src/etcd/membership/locked-work.ts';
 import { checkOrder, writeOrder } from '../../../src/etcd/membership/restore-order.ts';
-import { obstacleToCopy } from '../../../src/etcd/membership/shut-out.ts';
+import { blockerToCopy } from '../../../src/etcd/membership/shut-out.ts';
 import { peer, policy } from '../../support/builders.ts';
 import {
   type EtcdCluster,
@@ -72,9 +72,9 @@ async function fillAnew(round: number): Promise<SpaceOutcome> {
 
 describe('a full database', () => {
   test('accepts writes again after old revisions are compacted, and keeps current values', async () => {
-    expect(await obstacleToCopy(endpoint)).toBeNull();
+    expect(await blockerToCopy(endpoint)).toBeNull();
     await fill(3);
-    expect(await obstacleToCopy(endpoint)).toContain('the database is full');
+    expect(await blockerToCopy(endpoint)).toContain('the database is full');
     expect(await freeSpace(deps)).toMatchObject({ kind: 'made', keptRevisions: 0 });
     await expect(endpoint.put('/after', 'x')).resolves.toBeDefined();
     expect((await endpoint.get('/flood/0'))?.value).toBe(value);

@@ -16,7 +16,7 @@ import {
 import { changeKey, lockKey, pauseKey, removalKey } from '../../../src/etcd/membership/keys.ts';
 import type { MembershipDeps } from '../../../src/etcd/membership/locked-work.ts';
 import { acquireLock } from '../../../src/etcd/membership/membership-lock.ts';
-import { endPause, wantedReader } from '../../../src/etcd/membership/pause.ts';
+import { desiredStateReader, endPause } from '../../../src/etcd/membership/pause.ts';
 import {
   canSlowDisks,
   type EtcdCluster,
@@ -297,7 +297,7 @@ describe('growing from one member', () => {
     await deps.endpoint.put(pauseKey, '{"by":"ann@db1","why":"racks"}');
     const add: MembershipChange = { kind: 'addLearner', peerUrl: blank.peerUrl };
     expect(await changeMembership(add, deps)).toMatchObject({ kind: 'refused', isPaused: true });
-    expect(await wantedReader(deps.endpoint, () => 0)({})).toMatchObject({
+    expect(await desiredStateReader(deps.endpoint, () => 0)({})).toMatchObject({
       pause: { by: 'ann@db1', isEndless: true },
     });
     await endPause(deps.endpoint, {});

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { moveAside } from '../../../src/etcd/data-dir/move-aside.ts';
-import { surveyDataDir } from '../../../src/etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../../src/etcd/data-dir/own-data.ts';
 import { launchEtcd } from '../../../src/etcd/process/launch.ts';
 import { killPoints } from '../../support/samples.ts';
 import { launchOptions, Place, serving } from './real-etcd.ts';
@@ -30,7 +30,7 @@ test('etcd killed at any point of its first start leaves a recognizable state an
       await pause(momentMs);
       process.kill(etcd.pid, 'SIGKILL');
       await etcd.exited;
-      const survey = await surveyDataDir(place.dataDir);
+      const survey = await inspectDataDir(place.dataDir);
       const state = `${survey.data.kind}${survey.abandonedStart ? ' (abandoned)' : ''}`;
       const files = filesOf(place.dataDir);
       expect(survey.data.kind, `${momentMs} ms: ${files} ${JSON.stringify(survey)}`).not.toBe(
@@ -42,7 +42,7 @@ test('etcd killed at any point of its first start leaves a recognizable state an
       if (survey.abandonedStart) await moveAside(place.dataDir, 'never-started', new Date());
       const again = await launchEtcd(options);
       await serving(options.clientUrl);
-      expect((await surveyDataDir(place.dataDir)).data.kind).toBe('readable');
+      expect((await inspectDataDir(place.dataDir)).data.kind).toBe('readable');
       await again.stop({ graceMs: 20_000 });
     } finally {
       await place.clear();

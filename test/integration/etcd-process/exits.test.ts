@@ -11,7 +11,7 @@ import {
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { surveyDataDir } from '../../../src/etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../../src/etcd/data-dir/own-data.ts';
 import { launchEtcd } from '../../../src/etcd/process/launch.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { get, launchOptions, Place, putAndGet, serving } from './real-etcd.ts';
@@ -31,7 +31,7 @@ describe('the exit reason of etcd is recognized:', () => {
     const exit = await etcd.stop({ graceMs: 20_000 });
     expect(exit).toMatchObject({ signal: 'SIGTERM', requested: true, reason: { kind: 'stopped' } });
     expect(readdirSync(place.dataDir).sort()).toEqual(['e2d', 'member']);
-    expect((await surveyDataDir(place.dataDir)).data).toEqual({
+    expect((await inspectDataDir(place.dataDir)).data).toEqual({
       kind: 'readable',
       member: expect.objectContaining({ memberId: expect.any(String) }),
     });
@@ -87,7 +87,7 @@ describe('the exit reason of etcd is recognized:', () => {
     for (const bytes of [0, 64 * 1024 * 1024]) {
       writeFileSync(next, '');
       truncateSync(next, bytes);
-      expect((await surveyDataDir(place.dataDir)).data.kind).toBe('readable');
+      expect((await inspectDataDir(place.dataDir)).data.kind).toBe('readable');
       const again = await launchEtcd(options);
       await serving(options.clientUrl);
       expect(get(options.clientUrl, 'key')).toBe('kept');
@@ -97,7 +97,7 @@ describe('the exit reason of etcd is recognized:', () => {
     truncateSync(db, 9000);
     expect((await (await launchEtcd(options)).exited).reason.kind).toBe('corrupt-data');
     writeFileSync(db, Buffer.alloc(40_000, 7));
-    expect((await surveyDataDir(place.dataDir)).data.kind).toBe('readable');
+    expect((await inspectDataDir(place.dataDir)).data.kind).toBe('readable');
     expect((await (await launchEtcd(options)).exited).reason.kind).toBe('corrupt-data');
   });
 

@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { signal } from '../../../src/playground/processes.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
-import { type FileShelf, fileShelf } from '../../support/shelf.ts';
+import { type FileTestStore, fileTestStore } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** No duty depends on a single process. Another node takes over what one fails to do. */
-let store: FileShelf;
+let store: FileTestStore;
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  store = fileShelf();
+  store = fileTestStore();
   cluster = new TestCluster({ size: 3, flags: [...store.shelf.flags, stableLeader] });
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));

@@ -10,7 +10,7 @@ import { cacheDir } from '../../support/etcd-versions.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { identityOf } from '../../support/recovery.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -182,7 +182,7 @@ test('S27: etcd 3.4 is started again if 3.5 exits without touching the data', as
 });
 
 test('S27, S28: the restore that e2d suggests after the data was upgraded works', async () => {
-  const { shelf, remove } = fileShelf();
+  const { shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const real = join(cacheDir, '3.6.14');
   // This etcd upgrades the data where no client reaches it, and then never starts again.

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
-import { expectRestored, fillAndShelve, loseAll } from '../../support/total-loss.ts';
+import { expectRestored, fillAndSnapshot, loseAll } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Lists the directory and everything below it that group or others can access, as `640 <path>`. */
@@ -35,7 +35,7 @@ function openUnlessGone(folder: string): readonly string[] {
 
 describe('files on disk are accessible only to their owner (S20)', () => {
   test.each(['000', '022'])('after backups, restores and restarts, with umask %s', async (mask) => {
-    const { shelf, folder, remove } = fileShelf();
+    const { shelf, folder, remove } = fileTestStore();
     onTestFinished(remove);
     const commandPrefix = ['/bin/sh', '-c', `umask ${mask}; exec "$@"`, 'sh'];
     const host = new LoopbackBlock().next();
@@ -53,7 +53,7 @@ describe('files on disk are accessible only to their owner (S20)', () => {
 
     await cluster.startHealthy();
     expectPrivate();
-    const lost = await loseAll(cluster, shelf, await fillAndShelve(cluster, shelf));
+    const lost = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
     cluster.start();
     const lineage = await expectRestored(cluster, shelf, lost);
     expectPrivate();

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
-  giveOrderWhenReady,
-  goBackTo,
   hasLeft,
-  makePast,
   type Past,
+  prepareRollbackHistory,
+  requestRestoreWhenReady,
+  rollbackRequestFor,
 } from '../../support/recovery.ts';
-import { type FileShelf, fileShelf } from '../../support/shelf.ts';
+import { type FileTestStore, fileTestStore } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const quotaBytes = 16 * 1024 * 1024;
@@ -15,15 +15,15 @@ const quota = (bytes: number) => `--etcd-extra-args=--quota-backend-bytes=${byte
 
 /** The tests run in order on one cluster. */
 describe('three nodes whose database is full of live data', () => {
-  let kept: FileShelf;
+  let kept: FileTestStore;
   let cluster: TestCluster;
   let past: Past;
 
   beforeAll(async () => {
-    kept = fileShelf();
+    kept = fileTestStore();
     cluster = new TestCluster({ size: 3, flags: [...kept.shelf.flags, quota(quotaBytes)] });
     await cluster.startHealthy();
-    past = await makePast(cluster, kept.shelf);
+    past = await prepareRollbackHistory(cluster, kept.shelf);
   });
 
   afterAll(async () => {
@@ -101,7 +101,7 @@ describe('three nodes whose database is full of live data', () => {
 
   test('S2: the cluster can be rolled back to before the flood', async () => {
     await flood();
-    await giveOrderWhenReady(cluster.node(0), goBackTo(past));
+    await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(past));
     await hasLeft(cluster, past.lineage);
     await takesWrites();
   });

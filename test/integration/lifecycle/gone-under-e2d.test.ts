@@ -6,16 +6,16 @@ import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNothingLost } from '../../support/cluster-assertions.ts';
 import { fill } from '../../support/keyspace.ts';
-import { type FileShelf, fileShelf } from '../../support/shelf.ts';
+import { type FileTestStore, fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
-import { expectSameKeys, fillAndShelve, newLineage } from '../../support/total-loss.ts';
+import { expectSameKeys, fillAndSnapshot, newLineage } from '../../support/total-loss.ts';
 
 /** e2d must recheck what it has seen before. The tests run in order on one cluster. */
-let store: FileShelf;
+let store: FileTestStore;
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  store = fileShelf();
+  store = fileTestStore();
   const flags = [...store.shelf.flags, '--health-check-timeout', '60s'];
   cluster = new TestCluster({ size: 3, flags });
   await cluster.startHealthy();
@@ -84,7 +84,7 @@ test('S8: a member whose data disappears while e2d runs does not bootstrap again
 
 test('S5: if all data disappears while e2d runs, the newest snapshot is restored', async () => {
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  const lost = await fillAndShelve(cluster, store.shelf);
+  const lost = await fillAndSnapshot(cluster, store.shelf);
   await Promise.all(cluster.nodes.map((node) => node.loseMemberFolder()));
   await Promise.all(cluster.nodes.map((node) => node.killEtcd()));
   await cluster.isHealthy();

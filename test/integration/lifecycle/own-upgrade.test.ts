@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { identityPath } from '../../../src/etcd/data-dir/identity-file.ts';
 import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
-import { buildEarlierE2d, isEarlierHere, laterE2d } from '../../support/other-e2d.ts';
+import { buildEarlierE2d, hasFirstReleaseCommit, laterE2d } from '../../support/other-e2d.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 
 type Program = TestNode['program'];
@@ -72,7 +72,7 @@ test('S16: e2d can be downgraded and upgraded again, and keeps the later version
 test('S12, S16: e2d can be swapped with an earlier version, and a mixed cluster replaces lost disks', async ({
   skip,
 }) => {
-  skip(!isEarlierHere(), 'the history is not here');
+  skip(!hasFirstReleaseCommit(), 'the history is not here');
   const folder = mkdtempSync(join(tmpdir(), 'e2d-earlier-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const earlier = buildEarlierE2d(folder);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { admitToCache, withWorkDir } from '../../../src/etcd/binaries/admit.ts';
 import type { EtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
-import { askVersion } from '../../../src/etcd/binaries/probe-binaries.ts';
+import { readBinaryVersion } from '../../../src/etcd/binaries/probe-binaries.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
 import { runE2d } from '../../support/test-node.ts';
@@ -33,7 +33,7 @@ async function admit(version: EtcdVersion, real: string, end: string): Promise<v
 
 beforeAll(async () => {
   const real = process.env['E2D_ETCD_BIN_DIR'] ?? '';
-  const version = await askVersion(join(real, 'etcd'), signal);
+  const version = await readBinaryVersion(join(real, 'etcd'), signal);
   const [major, minor, patch] = version.split('.').map(Number);
   later = `${major}.${minor}.${Number(patch) + 1}` as EtcdVersion;
   broken = `${major}.${minor}.${Number(patch) + 2}` as EtcdVersion;

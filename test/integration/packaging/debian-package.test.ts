@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BootedMachine, obstacleToBoot } from '../../support/booted-machine.ts';
+import { BootedMachine, bootBlocker } from '../../support/booted-machine.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const obstacle = obstacleToBoot();
+const obstacle = bootBlocker();
 const tsx = resolve(import.meta.dirname, '../../../node_modules/.bin/tsx');
 const builder = resolve(import.meta.dirname, '../../../src/packaging/deb.ts');
 

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import {
   dueForRenewal,
   renewCertificates,
-  renewRunOut,
+  renewExpired,
 } from '../../../src/certificates/renewal.ts';
 import { digestOf, readAuthorities } from '../../../src/certificates/trusted-authorities.ts';
 import type { TlsFiles } from '../../../src/config/node-config.ts';
@@ -108,21 +108,21 @@ test('a certificate is not renewed if its key no longer matches', async () => {
 
 test('at startup, only expired certificates are renewed', async () => {
   const { files, on } = await node();
-  expect(await renewRunOut(on(25))).toEqual([]);
+  expect(await renewExpired(on(25))).toEqual([]);
   const server = await readFile(files.server.certFile, 'utf8');
-  expect(await renewRunOut(on(70))).toEqual(['peer']);
+  expect(await renewExpired(on(70))).toEqual(['peer']);
   expect(await readFile(files.server.certFile, 'utf8')).toBe(server);
   const { validTo } = new X509Certificate(await readFile(files.peer.certFile));
   expect(Date.parse(validTo)).toBeGreaterThan(day(90).getTime());
   await rm(files.caCertFile);
-  expect(await renewRunOut(on(200))).toEqual([]);
+  expect(await renewExpired(on(200))).toEqual([]);
 });
 
 test('a certificate renewed while the clock was ahead is renewed again once the clock is correct', async () => {
   const { files, on } = await node();
   await renewCertificates(['peer'], on(200));
   expect(await dueForRenewal(on(1))).toEqual(['peer']);
-  expect(await renewRunOut(on(1))).toEqual(['peer']);
+  expect(await renewExpired(on(1))).toEqual(['peer']);
   const { validFrom } = new X509Certificate(await readFile(files.peer.certFile));
   expect(Date.parse(validFrom)).toBeLessThanOrEqual(day(1).getTime());
 });

@@ -6,7 +6,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { flipWalByte, zeroLeafPages, zeroWalPage, zeroWalValue } from '../../support/damage.ts';
 import type { Pair } from '../../support/keyspace.ts';
 import { appPairs } from '../../support/recovery.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -21,7 +21,7 @@ class Scenario {
   #round = 0;
 
   constructor(size: number) {
-    const { shelf, remove } = fileShelf();
+    const { shelf, remove } = fileTestStore();
     onTestFinished(remove);
     const manual = ['--snapshot-interval', '1h', '--backup-delay', 'off'];
     const flags = [...shelf.flags, ...manual, '--health-check-timeout', '5m'];

@@ -10,12 +10,12 @@ import { LoopbackBlock } from '../../support/loopback.ts';
 import {
   appPairs,
   expectIdentity,
-  goBackTo,
   identityOf,
-  makePast,
   type Past,
+  prepareRollbackHistory,
+  rollbackRequestFor,
 } from '../../support/recovery.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** A node that can gossip but cannot write to etcd. Its node ID sorts first. */
@@ -50,7 +50,7 @@ function proposing(self: Announcement, peers: readonly Peer[], past: Past): Anno
     identity: { ...known, memberId: null, plan: null },
     peers,
     nonce: '0011223344556677.0',
-    restore: { choice, hasFetched: false, order: goBackTo(past) },
+    restore: { choice, hasFetched: false, order: rollbackRequestFor(past) },
   });
   if (step.kind !== 'acknowledge') throw new Error(`no plan, but ${JSON.stringify(step)}`);
   const vote = { id: step.plan.id, stage: 'acknowledged' as const };
@@ -58,12 +58,12 @@ function proposing(self: Announcement, peers: readonly Peer[], past: Past): Anno
 }
 
 test('a node with only gossip access cannot roll back the cluster', async () => {
-  const { shelf, remove } = fileShelf();
+  const { shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 3, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  const past = await makePast(cluster, shelf);
+  const past = await prepareRollbackHistory(cluster, shelf);
   const etcdPids = cluster.nodes.map((node) => node.etcdPid);
   const writer = cluster.writer();
 

@@ -6,23 +6,23 @@ import { TestCluster } from '../../support/cluster.ts';
 import { fill } from '../../support/keyspace.ts';
 import {
   appPairs,
-  expectGoneBack,
+  expectDiscardedStateBackedUp,
   expectIdentity,
   expectOneAtATime,
-  expectSecured,
-  giveOrderWhenReady,
-  goBackTo,
+  expectRolledBack,
   hasLeft,
   identityOf,
   jump,
-  makePast,
-  revisionAside,
+  prepareRollbackHistory,
+  requestRestoreWhenReady,
+  revisionOfMovedAsideData,
+  rollbackRequestFor,
 } from '../../support/recovery.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
 
 async function healthyCluster(size: number) {
-  const { shelf, folder, remove } = fileShelf();
+  const { shelf, folder, remove } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
@@ -34,22 +34,22 @@ test.each([3, 1])(
   'a cluster of %i rolls back, and clients never see two clusters at once',
   async (size) => {
     const { cluster, shelf } = await healthyCluster(size);
-    const past = await makePast(cluster, shelf);
+    const past = await prepareRollbackHistory(cluster, shelf);
     const writers = cluster.nodes.map((node) => cluster.writer([node]));
     await Promise.all(writers.map((writer) => writer.hasWritten(20)));
-    await giveOrderWhenReady(cluster.node(size - 1), goBackTo(past));
+    await requestRestoreWhenReady(cluster.node(size - 1), rollbackRequestFor(past));
     const lineage = await hasLeft(cluster, past.lineage);
     await cluster.isHealthy();
     await Promise.all(writers.map((writer) => writer.hasWritten(10)));
     await Promise.all(writers.map((writer) => writer.stop()));
-    await expectGoneBack(cluster, past, lineage);
-    const secured = await expectSecured(shelf, past);
+    await expectRolledBack(cluster, past, lineage);
+    const secured = await expectDiscardedStateBackedUp(shelf, past);
     const { lastRevisionBefore } = expectOneAtATime(writers);
     expect(lastRevisionBefore).toBeGreaterThanOrEqual(secured.revision);
     const aside = await Promise.all(
       cluster.nodes.map(async (node) => {
         const [folder] = await node.movedAside();
-        return revisionAside(node, folder ?? '');
+        return revisionOfMovedAsideData(node, folder ?? '');
       }),
     );
     expect(
@@ -64,9 +64,9 @@ test.each([3, 1])(
 test('a rollback stays in effect if the disk is lost before the new lineage has a snapshot', async () => {
   const { cluster, shelf, folder } = await healthyCluster(1);
   const node = cluster.node(0);
-  const past = await makePast(cluster, shelf);
+  const past = await prepareRollbackHistory(cluster, shelf);
   await shelf.hasSnapshot(await fill(node.gateway, 20, 'bad'), { cluster });
-  await giveOrderWhenReady(node, goBackTo(past));
+  await requestRestoreWhenReady(node, rollbackRequestFor(past));
   await node.hasLogged(/"effect":"installSnapshot"/, 20_000);
   renameSync(folder, `${folder}.away`);
   await hasLeft(cluster, past.lineage);
@@ -81,12 +81,12 @@ test('a rollback stays in effect if the disk is lost before the new lineage has 
 
 test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then replaced', async () => {
   const { cluster, shelf, folder } = await healthyCluster(3);
-  const first = await makePast(cluster, shelf);
+  const first = await prepareRollbackHistory(cluster, shelf);
   const restored = await restore(first.snapshot.id, first.lineage);
   expect(restored.code, restored.stderr).toBe(0);
   const lineage = await hasLeft(cluster, first.lineage);
-  await expectGoneBack(cluster, first, lineage);
-  const fresh = await expectSecured(shelf, first);
+  await expectRolledBack(cluster, first, lineage);
+  const fresh = await expectDiscardedStateBackedUp(shelf, first);
   expect(restored.stdout).toContain(fresh.id);
   // Each node has written its own receipt, regardless of which one received the request.
   for (const [at, freshSnapshot] of [null, fresh.id, null].entries()) {

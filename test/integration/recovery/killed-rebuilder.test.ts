@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import {
   appPairs,
   expectIdentity,
-  giveOrder,
   hasLeft,
   identityOf,
-  makePast,
+  prepareRollbackHistory,
+  requestRestoreOn,
 } from '../../support/recovery.ts';
 import { killPoints } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -33,7 +33,7 @@ test('if e2d is killed at any step of a rebuild, either nothing changes or the r
   const scene = await openScene();
   const { cluster, shelf, switches } = scene;
   const survivor = cluster.node(0);
-  const past = await makePast(cluster, shelf);
+  const past = await prepareRollbackHistory(cluster, shelf);
   await loseOthers(scene);
   for (const moment of killPoints(beforeItMoves)) {
     const { etcdPid } = survivor;
@@ -68,7 +68,7 @@ test('if e2d is killed at any step of a rebuild, either nothing changes or the r
     armed?.arm(moment);
     await waitUntil(
       () =>
-        giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage: of }).then(
+        requestRestoreOn(survivor, { kind: 'rebuild', snapshotId: null, lineage: of }).then(
           () => true,
           (problem: { readonly code: string }) => problem.code === 'E2D_CONTROL_FAILED',
         ),

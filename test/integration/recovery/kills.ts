@@ -6,16 +6,16 @@ import { KillSwitch } from '../../support/kill-switch.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import {
   appPairs,
-  expectGoneBack,
   expectIdentity,
-  giveOrderWhenReady,
-  goBackTo,
+  expectRolledBack,
   hasLeft,
   identityOf,
-  makePast,
   type Past,
+  prepareRollbackHistory,
+  requestRestoreWhenReady,
+  rollbackRequestFor,
 } from '../../support/recovery.ts';
-import { fileShelf, type Shelf } from '../../support/shelf.ts';
+import { fileTestStore, type Shelf } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -27,7 +27,7 @@ export interface Scene {
 }
 
 export async function openScene(size = 3): Promise<Scene> {
-  const { shelf, remove } = fileShelf();
+  const { shelf, remove } = fileTestStore();
   const block = new LoopbackBlock();
   const switches = Array.from({ length: size }, () => new KillSwitch());
   const places = switches.map(({ commandPrefix }) => ({ host: block.next(), commandPrefix }));
@@ -59,11 +59,11 @@ export async function goBackWithKill(
   { victim, moment }: { readonly victim: number; readonly moment: RegExp },
 ): Promise<'as before' | 'gone back'> {
   await cluster.isHealthy();
-  const past = await makePast(cluster, shelf);
+  const past = await prepareRollbackHistory(cluster, shelf);
   const etcdPids = cluster.nodes.map((node) => node.etcdPid);
   const [node, armed] = [cluster.node(victim), switches[victim]];
   armed?.arm(moment);
-  await giveOrderWhenReady(cluster.node(0), goBackTo(past)).catch(unlessHungUp);
+  await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(past)).catch(unlessHungUp);
   if (armed !== undefined) await isKilled(node, armed);
   node.start();
   if ((await settles(cluster, past)) === 'as before') {
@@ -71,7 +71,7 @@ export async function goBackWithKill(
     return 'as before';
   }
   const lineage = await hasLeft(cluster, past.lineage);
-  await expectGoneBack(cluster, past, lineage);
+  await expectRolledBack(cluster, past, lineage);
   return 'gone back';
 }
 

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import {
   appPairs,
-  giveOrderWhenReady,
-  goBackTo,
   identityOf,
-  makePast,
+  prepareRollbackHistory,
+  requestRestoreWhenReady,
+  rollbackRequestFor,
 } from '../../support/recovery.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { isKilled, openScene } from './kills.ts';
@@ -15,12 +15,12 @@ test.each([
   ['it joins the others again', null],
 ] as const)('a power loss on all nodes after only one has rolled back: %s', async (_, lost) => {
   const { cluster, shelf, switches } = await openScene();
-  const past = await makePast(cluster, shelf);
+  const past = await prepareRollbackHistory(cluster, shelf);
   // The first node coordinates. A fast node installs its data before the others stop their etcds.
   const [first, ...others] = switches;
   first?.arm(/renamed .*restoring.* to .*\/data\/member$/);
   for (const one of others) one.arm(/"id":"stopReplacedEtcd","src"/);
-  await giveOrderWhenReady(cluster.node(0), goBackTo(past));
+  await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(past));
   await Promise.all(cluster.nodes.map((node, at) => switches[at] && isKilled(node, switches[at])));
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
   if (lost !== null) await cluster.node(lost).loseDisk();

@@ -6,8 +6,8 @@ import { additionsOf } from '../../../src/etcd/membership/keys.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs } from '../../support/keyspace.ts';
 import { awaitRemedies } from '../../support/remedies.ts';
-import { fileShelf } from '../../support/shelf.ts';
-import { fillAndShelve, loseAll } from '../../support/total-loss.ts';
+import { fileTestStore } from '../../support/shelf.ts';
+import { fillAndSnapshot, loseAll } from '../../support/total-loss.ts';
 
 test('S28: a node that was added too often joins once the hour has passed', async () => {
   const cluster = new TestCluster({ size: 3 });
@@ -42,7 +42,7 @@ test('S28: a node that was added too often joins once the hour has passed', asyn
 });
 
 test('S28: when every snapshot is lost, a reset and a new store give an empty cluster', async () => {
-  const [lost, empty] = [fileShelf(), fileShelf()];
+  const [lost, empty] = [fileTestStore(), fileTestStore()];
   onTestFinished(lost.remove);
   onTestFinished(empty.remove);
   const cluster = new TestCluster({ size: 1 });
@@ -50,7 +50,7 @@ test('S28: when every snapshot is lost, a reset and a new store give an empty cl
   const node = cluster.node(0);
   node.start(...lost.shelf.flags);
   await cluster.isHealthy();
-  const filled = await fillAndShelve(cluster, lost.shelf, 5);
+  const filled = await fillAndSnapshot(cluster, lost.shelf, 5);
   await node.hasRecorded('a snapshot', ({ store }) => store?.newest !== undefined);
   await node.hasRecorded('its lineage', ({ reach }) => reach?.lineage === filled.lineage);
   await loseAll(cluster, lost.shelf, filled);

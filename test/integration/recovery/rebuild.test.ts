@@ -6,22 +6,22 @@ import { ownKeys } from '../../support/keyspace.ts';
 import {
   appPairs,
   expectIdentity,
-  giveOrder,
   hasLeft,
   identityOf,
-  makePast,
+  prepareRollbackHistory,
+  requestRestoreOn,
 } from '../../support/recovery.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 async function healthyCluster(size: number, flags: readonly string[] = []) {
-  const { shelf, remove, folder } = fileShelf();
+  const { shelf, remove, folder } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size, flags: [...shelf.flags, ...flags] });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  return { cluster, shelf, folder, past: await makePast(cluster, shelf) };
+  return { cluster, shelf, folder, past: await prepareRollbackHistory(cluster, shelf) };
 }
 
 /** Destroys the lost machines, and waits until the others have noticed. */
@@ -62,7 +62,7 @@ test('two of three nodes are lost permanently: "e2d recover" rebuilds from the t
   const { cluster, past, folder } = await healthyCluster(3);
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const rebuild = { kind: 'rebuild', snapshotId: null, lineage: past.lineage } as const;
-  await expect(giveOrder(survivor, rebuild)).rejects.toThrow(/the cluster has quorum/);
+  await expect(requestRestoreOn(survivor, rebuild)).rejects.toThrow(/the cluster has quorum/);
   const writer = cluster.writer([survivor]);
   await writer.hasWritten(100);
   await loseForGood([first, third], [survivor]);
@@ -109,7 +109,7 @@ test('three of five nodes are lost permanently: the other survivor joins the reb
   await writer.hasWritten(50);
   await loseForGood(lost, [survivor, other]);
   await writer.stop();
-  await giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage: past.lineage });
+  await requestRestoreOn(survivor, { kind: 'rebuild', snapshotId: null, lineage: past.lineage });
   await servesAlone(survivor, past.lineage);
   const [third, ...more] = lost;
   third?.start();
@@ -135,13 +135,13 @@ test('a rebuild from a stored snapshot works, but is refused while other nodes h
     what: 'the frozen etcd does not answer',
     withinMs: 30_000,
   });
-  await expect(giveOrder(survivor, rebuild)).rejects.toThrow(
+  await expect(requestRestoreOn(survivor, rebuild)).rejects.toThrow(
     /n[13].* says that the cluster has quorum/,
   );
   signal(survivor.etcdPid, 'SIGCONT');
 
   await loseForGood([first, third], [survivor]);
-  await waitUntil(() => giveOrder(survivor, rebuild).then(() => true), {
+  await waitUntil(() => requestRestoreOn(survivor, rebuild).then(() => true), {
     what: 'the order is taken',
     withinMs: 10_000,
   });

@@ -7,22 +7,22 @@ import { expectEqualData } from '../../support/cluster-assertions.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
 import {
   appPairs,
-  expectGoneBack,
   expectIdentity,
-  giveOrder,
-  giveOrderWhenReady,
-  goBackTo,
+  expectRolledBack,
   hasLeft,
   identityOf,
-  makePast,
   type Past,
+  prepareRollbackHistory,
+  requestRestoreOn,
+  requestRestoreWhenReady,
+  rollbackRequestFor,
 } from '../../support/recovery.ts';
-import { type S3Shelf, s3Shelf } from '../../support/shelf.ts';
+import { type S3TestStore, s3Shelf } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 describe('a rollback request that cannot be carried out changes nothing', () => {
-  let store: S3Shelf;
+  let store: S3TestStore;
   let cluster: TestCluster;
   let past: Past;
   let writer: ContinuousWriter;
@@ -35,7 +35,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       flags: [...store.shelf.flags, '--health-check-timeout', '120s'],
     });
     await cluster.startHealthy();
-    past = await makePast(cluster, store.shelf);
+    past = await prepareRollbackHistory(cluster, store.shelf);
     writer = cluster.writer();
   });
 
@@ -70,9 +70,9 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
   }
 
   /** Sends a request that fails and is dropped. Returns the log of the attempt. */
-  async function isTriedInVain(node: TestNode, order: Parameters<typeof giveOrder>[1]) {
+  async function isTriedInVain(node: TestNode, order: Parameters<typeof requestRestoreOn>[1]) {
     const from = node.log.length;
-    await giveOrderWhenReady(node, order);
+    await requestRestoreWhenReady(node, order);
     await node.hasLogged(/restoringFromSnapshot\.faltering","event"/, 30_000, from);
     await node.hasLogged(/"to":"active\.running/, 30_000, from);
     await node.isSettled();
@@ -80,8 +80,8 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
   }
 
   test('if it names another lineage', async () => {
-    const order = { ...goBackTo(past), lineage: 'another.0-0123456789abcdef' };
-    await expect(giveOrder(cluster.node(0), order)).rejects.toThrow(
+    const order = { ...rollbackRequestFor(past), lineage: 'another.0-0123456789abcdef' };
+    await expect(requestRestoreOn(cluster.node(0), order)).rejects.toThrow(
       `the cluster here is of lineage ${past.lineage}`,
     );
     await expectAllAsBefore();
@@ -89,7 +89,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
 
   test('if it names a snapshot that does not exist', async () => {
     const snapshotId = '2020-01-01T00:00:00Z-000000000001-abcdef';
-    const log = await isTriedInVain(cluster.node(0), { ...goBackTo(past), snapshotId });
+    const log = await isTriedInVain(cluster.node(0), { ...rollbackRequestFor(past), snapshotId });
     expect(log).toContain(snapshotId);
     expect(log).toContain('E2D_SNAPSHOT_UNKNOWN');
     const report = await cluster.node(0).report();
@@ -99,7 +99,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
 
   test('if the backup store is down, so that the current data cannot be saved first', async () => {
     await store.server.goDown();
-    const log = await isTriedInVain(cluster.node(1), goBackTo(past));
+    const log = await isTriedInVain(cluster.node(1), rollbackRequestFor(past));
     expect(log).toMatch(/secureBeforeRestore.*E2D_STORE_UNREACHABLE/);
     expect(log).not.toContain('restoringFromSnapshot.choosing');
     await store.server.comeUp();
@@ -113,7 +113,9 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       async () => (await first.report()).peers.some(({ liveness }) => liveness === 'failed'),
       { what: 'the node is known to be dead', withinMs: 30_000 },
     );
-    await expect(giveOrder(first, goBackTo(past))).rejects.toThrow(/2 of 3 nodes run/);
+    await expect(requestRestoreOn(first, rollbackRequestFor(past))).rejects.toThrow(
+      /2 of 3 nodes run/,
+    );
     third.start();
     await expectAllAsBefore(etcdPids.slice(0, 2));
   });
@@ -124,7 +126,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
       const empty = await withoutSnapshots(third, first);
       const from = third.log.length;
-      await giveOrderWhenReady(first, goBackTo(past));
+      await requestRestoreWhenReady(first, rollbackRequestFor(past));
       await third.hasLogged(/stageSnapshot.*E2D_SNAPSHOT_UNKNOWN/, 30_000, from);
       await waitUntil(async () => (await identityOf(second)).plan?.stage === 'acknowledged', {
         what: 'the other participant is bound',
@@ -150,13 +152,13 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
       const empty = await withoutSnapshots(third, first);
       const from = first.log.length;
-      await giveOrderWhenReady(first, goBackTo(past));
+      await requestRestoreWhenReady(first, rollbackRequestFor(past));
       if (how !== 'waits for it') {
         await waitUntil(async () => (await identityOf(second)).plan !== null, {
           what: 'the other participant is bound',
           withinMs: 30_000,
         });
-        await giveOrder(first, { kind: 'callOff', snapshotId: null, lineage: past.lineage });
+        await requestRestoreOn(first, { kind: 'callOff', snapshotId: null, lineage: past.lineage });
       }
       if (how === 'waits for it') {
         await first.hasLogged(/restoringFromSnapshot\.faltering","event"/, 60_000, from);
@@ -220,8 +222,8 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
   }
 
   test('and succeeds once nothing blocks it', async () => {
-    await giveOrderWhenReady(cluster.node(0), goBackTo(past));
+    await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(past));
     const lineage = await hasLeft(cluster, past.lineage);
-    await expectGoneBack(cluster, past, lineage);
+    await expectRolledBack(cluster, past, lineage);
   });
 });

@@ -6,8 +6,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { TestCluster, type TestClusterOptions } from '../../support/cluster.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
 import { awaitRemedies, runRemedy } from '../../support/remedies.ts';
-import { shelfAt } from '../../support/shelf.ts';
-import { type Library, makeLibrary } from '../../support/snapshot-library.ts';
+import { testStoreAt } from '../../support/shelf.ts';
+import { type Library, makeSnapshotLibrary } from '../../support/snapshot-library.ts';
 import { expectSameKeys } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -222,7 +222,7 @@ describe('S28: on new machines, the remedy that status prints restores the backu
   let library: Library;
 
   beforeAll(async () => {
-    library = await makeLibrary();
+    library = await makeSnapshotLibrary();
   });
 
   afterAll(() => library.remove());
@@ -234,7 +234,10 @@ describe('S28: on new machines, the remedy that status prints restores the backu
   ])('in state %s with %j', async (state, flags) => {
     const { folder, remove } = library.copy();
     onTestFinished(remove);
-    const cluster = clusterOf({ size: 1, flags: [...shelfAt(folder, folder, []).flags, ...flags] });
+    const cluster = clusterOf({
+      size: 1,
+      flags: [...testStoreAt(folder, folder, []).flags, ...flags],
+    });
     const node = cluster.node(0);
     node.start();
     const cause = flags.includes('manual') ? /policy is manual/ : /may still have its data/;

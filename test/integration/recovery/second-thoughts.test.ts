@@ -1,6 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { appPairs, giveOrder, hasLeft, identityOf, makePast } from '../../support/recovery.ts';
+import {
+  appPairs,
+  hasLeft,
+  identityOf,
+  prepareRollbackHistory,
+  requestRestoreOn,
+} from '../../support/recovery.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { isKilled, openScene } from './kills.ts';
@@ -9,7 +15,7 @@ const rebuild = (lineage: string) => ({ kind: 'rebuild', snapshotId: null, linea
 
 async function isOrderedToRebuild(node: TestNode, lineage: string): Promise<void> {
   const isTaken = () =>
-    giveOrder(node, rebuild(lineage)).then(
+    requestRestoreOn(node, rebuild(lineage)).then(
       () => true,
       () => false,
     );
@@ -22,7 +28,7 @@ async function isOrderedToRebuild(node: TestNode, lineage: string): Promise<void
 
 test('S15: an interrupted rebuild is abandoned if the lost machines return first', async () => {
   const { cluster, shelf, switches } = await openScene();
-  const past = await makePast(cluster, shelf);
+  const past = await prepareRollbackHistory(cluster, shelf);
   const [survivor, ...lost] = cluster.nodes as [TestNode, ...TestNode[]];
   await Promise.all(lost.map((node) => node.killBoth()));
   const [armed] = switches;

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { giveOrder, identityOf } from '../../support/recovery.ts';
+import { identityOf, requestRestoreOn } from '../../support/recovery.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -14,7 +14,7 @@ test('S15: members of a replaced cluster wait for the new cluster while it has n
   await Promise.all(others.map((node) => node.killBoth()));
   await waitUntil(
     () =>
-      giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage }).then(
+      requestRestoreOn(survivor, { kind: 'rebuild', snapshotId: null, lineage }).then(
         () => true,
         () => null,
       ),

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { allPairs } from '../../support/keyspace.ts';
-import { expectIdentity, giveOrder, hasLeft, identityOf } from '../../support/recovery.ts';
+import { expectIdentity, hasLeft, identityOf, requestRestoreOn } from '../../support/recovery.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -18,7 +18,7 @@ test('S15: a frozen majority that resumes after a rebuild steps down and joins t
   for (const node of others) node.freeze();
   await waitUntil(
     () =>
-      giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage }).then(
+      requestRestoreOn(survivor, { kind: 'rebuild', snapshotId: null, lineage }).then(
         () => true,
         () => null,
       ),

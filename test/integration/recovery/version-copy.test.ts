@@ -6,11 +6,11 @@ import { KillSwitch } from '../../support/kill-switch.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import {
   expectOneAtATime,
-  giveOrderWhenReady,
   hasLeft,
   identityOf,
+  requestRestoreWhenReady,
 } from '../../support/recovery.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { isKilled, settles, unlessHungUp } from './kills.ts';
@@ -21,7 +21,7 @@ async function runningCluster(killed?: KillSwitch) {
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   onTestFinished(() => void vi.unstubAllEnvs());
   // Clients write all the time, and no test here needs a new snapshot every second.
-  const { shelf, remove } = fileShelf(['--snapshot-interval', '10s']);
+  const { shelf, remove } = fileTestStore(['--snapshot-interval', '10s']);
   onTestFinished(remove);
   const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', from, ...shelf.flags];
   const block = new LoopbackBlock();
@@ -96,7 +96,7 @@ test.for([moments.slice(0, -1), moments.slice(-1)])(
     for (const [name, moment] of toTry) {
       await waitUntil(meetsOthers, { what: `${node.name} meets the others`, withinMs: 20_000 });
       killed.arm(moment);
-      await giveOrderWhenReady(node, order).catch(unlessHungUp);
+      await requestRestoreWhenReady(node, order).catch(unlessHungUp);
       await isKilled(node, killed);
       // Before the commit, the other nodes must not need the killed one to come back.
       const isCommitted = /committed|aside/.test(name);

@@ -7,7 +7,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { fill } from '../../support/keyspace.ts';
 import type { Fault } from '../../support/s3-server/s3-server.ts';
 import { fillBucket, s3Shelf } from '../../support/shelf.ts';
-import { type Library, makeLibrary, presumeLost } from '../../support/snapshot-library.ts';
+import { type Library, makeSnapshotLibrary, presumeLost } from '../../support/snapshot-library.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
@@ -18,7 +18,7 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
   let library: Library;
 
   beforeAll(async () => {
-    library = await makeLibrary();
+    library = await makeSnapshotLibrary();
   });
 
   afterAll(() => library.remove());

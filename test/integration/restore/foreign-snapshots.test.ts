@@ -6,7 +6,13 @@ import { gzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { allPairs, clientPairs, type Pair } from '../../support/keyspace.ts';
-import { fileShelf, type Shelf, s3Shelf, shelfAt, writeSingle } from '../../support/shelf.ts';
+import {
+  fileTestStore,
+  type Shelf,
+  s3Shelf,
+  testStoreAt,
+  writeSingle,
+} from '../../support/shelf.ts';
 import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
 
 const run = promisify(execFile);
@@ -50,12 +56,12 @@ describe('a snapshot of the first e2d is restored onto empty disks and left unch
     { name: 'gzip', size: 3, flags: ['--snapshot-compression'] },
     { name: 'plain', size: 1, flags: [] },
   ])('$name, from a file, into a cluster of $size', async ({ name, size, flags }) => {
-    const { folder, remove } = fileShelf();
+    const { folder, remove } = fileTestStore();
     onTestFinished(remove);
     const file = join(folder, 'etcd.snapshot');
     copyFileSync(new URL(name, fixtures), file);
     const keys = name === 'encrypted' ? ['--ca-key', caKeyIn(folder)] : [];
-    await expectRestoredFrom(shelfAt(folder, file, [...flags, ...keys]), size, pairsOf(name));
+    await expectRestoredFrom(testStoreAt(folder, file, [...flags, ...keys]), size, pairsOf(name));
   });
 
   test('from a single object in a bucket', async () => {
@@ -68,7 +74,7 @@ describe('a snapshot of the first e2d is restored onto empty disks and left unch
 
 describe('a backup store written by etcd-manager', () => {
   let pairs: Pair[];
-  const { folder, shelf, remove } = fileShelf();
+  const { folder, shelf, remove } = fileTestStore();
 
   beforeAll(async () => {
     const cluster = new TestCluster({ size: 1 });

@@ -6,20 +6,20 @@ import { readClusterRecord } from '../../../src/etcd/membership/cluster-record.t
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill, putKey } from '../../support/keyspace.ts';
 import { identityOf } from '../../support/recovery.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
-import { fillAndShelve, newLineage } from '../../support/total-loss.ts';
+import { fillAndSnapshot, newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Removes all disks of a cluster, waits for the automatic restore, and writes one more key. */
 async function restoredWithoutItsDisks(size = 3) {
-  const { shelf, remove, folder } = fileShelf();
+  const { shelf, remove, folder } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  const { lineage: former } = await fillAndShelve(cluster, shelf);
+  const { lineage: former } = await fillAndSnapshot(cluster, shelf);
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
   for (const { dataDir } of cluster.nodes) renameSync(dataDir, `${dataDir}.former`);
@@ -116,13 +116,13 @@ test('S2: the old disk of a single node is used only after an operator confirms 
 });
 
 test('S15: a cluster that was replaced on other machines waits for an operator when it returns', async () => {
-  const { shelf, remove } = fileShelf(presumeLost);
+  const { shelf, remove } = fileTestStore(presumeLost);
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 3, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
   const former = cluster.nodes;
   await cluster.startHealthy();
-  await fillAndShelve(cluster, shelf);
+  await fillAndSnapshot(cluster, shelf);
   await Promise.all(former.map((node) => node.isSettled()));
   await Promise.all(former.map((node) => node.killBoth()));
   // Neither cluster is given the other's addresses. The snapshot names the members that were

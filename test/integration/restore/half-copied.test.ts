@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
 import {
   expectSameKeys,
-  fillAndShelve,
+  fillAndSnapshot,
   haveRecorded,
   loseAll,
   patiently,
@@ -20,12 +20,12 @@ const longEnoughMs = 3_000;
 test.each([1, 3])(
   'S1: if the newest snapshot is missing, a cluster of %i restores only on request',
   async (size) => {
-    const { folder, shelf, remove } = fileShelf();
+    const { folder, shelf, remove } = fileTestStore();
     onTestFinished(remove);
     const cluster = new TestCluster({ size, flags: shelf.flags });
     onTestFinished(() => cluster.destroy());
     await cluster.startHealthy();
-    const older = await fillAndShelve(cluster, shelf, 20);
+    const older = await fillAndSnapshot(cluster, shelf, 20);
     const revision = await fill(cluster.node(0).gateway, 20, 'since');
     const newer = await shelf.hasSnapshot(revision, { cluster });
     expect(await clientPairs(cluster.node(0).endpoint)).not.toEqual(older.pairs);
@@ -63,13 +63,13 @@ test.each([1, 3])(
 );
 
 test('S1: e2d waits for a newest snapshot that has its full size but not yet its content', async () => {
-  const { folder, shelf, remove } = fileShelf();
+  const { folder, shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  await fillAndShelve(cluster, shelf, 20);
-  const filled = await fillAndShelve(cluster, shelf, 20);
+  await fillAndSnapshot(cluster, shelf, 20);
+  const filled = await fillAndSnapshot(cluster, shelf, 20);
   await haveRecorded(cluster, filled.snapshot);
   const newest = await loseAll(cluster, shelf, filled);
   const file = join(folder, newest.snapshot.id, 'etcd.backup.gz');

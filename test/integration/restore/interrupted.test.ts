@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { TestCluster } from '../../support/cluster.ts';
 import { ownKeys } from '../../support/keyspace.ts';
 import { killPoints } from '../../support/samples.ts';
-import { type Library, makeLibrary } from '../../support/snapshot-library.ts';
+import { type Library, makeSnapshotLibrary } from '../../support/snapshot-library.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -24,7 +24,7 @@ describe('a restore completes after e2d is killed and restarted', () => {
   let library: Library;
 
   beforeAll(async () => {
-    library = await makeLibrary();
+    library = await makeSnapshotLibrary();
   });
 
   afterAll(() => library.remove());

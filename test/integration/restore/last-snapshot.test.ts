@@ -3,7 +3,7 @@ import { proofSchema } from '../../../src/backup/catalogue/snapshot-record.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs } from '../../support/keyspace.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -13,7 +13,7 @@ const seldom = ['--snapshot-interval', '1h'];
 test.each([1, 3])(
   'the last write survives when all %i nodes stop gracefully and then lose their disks',
   async (size) => {
-    const { shelf, remove } = fileShelf(seldom);
+    const { shelf, remove } = fileTestStore(seldom);
     onTestFinished(remove);
     const cluster = new TestCluster({ size, flags: shelf.flags });
     onTestFinished(() => cluster.destroy());
@@ -31,7 +31,7 @@ test.each([1, 3])(
 );
 
 test('continuous backup is on by default, is restore-tested, and keeps the last write when all nodes stop', async () => {
-  const { shelf, remove } = fileShelf();
+  const { shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const flags = [...shelf.access, '--snapshot-verify-interval', '2s'];
   const cluster = new TestCluster({ size: 3, flags });

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { hasLeft, identityOf } from '../../support/recovery.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
 import { patiently } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -10,7 +10,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 const back = 'went back here';
 
 test('earlier points in time stay readable after a rollback, a lost disk and an undo', async () => {
-  const kept = fileShelf(['--backup-delay', '1s', ...presumeLost]);
+  const kept = fileTestStore(['--backup-delay', '1s', ...presumeLost]);
   onTestFinished(kept.remove);
   const cluster = new TestCluster({ size: 1, flags: kept.shelf.flags });
   onTestFinished(() => cluster.destroy());

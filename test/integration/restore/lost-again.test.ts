@@ -2,12 +2,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { makeLibrary } from '../../support/snapshot-library.ts';
+import { makeSnapshotLibrary } from '../../support/snapshot-library.ts';
 import { expectSameKeys, newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 test('S2: a restored cluster that loses two of three disks before it serves is restored anew', async () => {
-  const library = await makeLibrary();
+  const library = await makeSnapshotLibrary();
   onTestFinished(() => library.remove());
   const { shelf, remove } = library.copy();
   onTestFinished(remove);

@@ -19,7 +19,7 @@ import {
   withFullStore,
 } from '../../support/restore-model.ts';
 import { randomRuns } from '../../support/samples.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
 import { patiently } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -39,7 +39,7 @@ interface Segment {
 /** One node with continuous backup, and a client that tells the model what it does. */
 class Run {
   readonly model = new Model();
-  readonly store = fileShelf(['--backup-delay', '1s', ...presumeLost]);
+  readonly store = fileTestStore(['--backup-delay', '1s', ...presumeLost]);
   readonly cluster = new TestCluster({ size: 1, flags: this.store.shelf.flags });
   readonly spare = new TestCluster({ size: 1 });
   readonly node = this.cluster.node(0);

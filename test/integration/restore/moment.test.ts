@@ -6,7 +6,7 @@ import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { ownKeys, type Pair } from '../../support/keyspace.ts';
-import { lastingPairs, RandomHistory } from '../../support/random-history.ts';
+import { RandomHistory, unleasedPairs } from '../../support/random-history.ts';
 import { hasLeft } from '../../support/recovery.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
 import { segmentsIn, storeChanges } from '../../support/stored-history.ts';
@@ -50,14 +50,14 @@ beforeAll(async () => {
   for (let part = 0; part < 3; part += 1) {
     await history.steps(60);
     const revision = await history.revision();
-    moments.push({ revision, pairs: await lastingPairs(url, revision) });
+    moments.push({ revision, pairs: await unleasedPairs(url, revision) });
   }
   const aside = join(cluster.folder, 'aside');
   another = join(aside, (await saveInto(aside)).id);
   // Enough for several segments, so that this snapshot cannot bridge a gap near the end.
   await history.steps(80);
   const last = await history.close();
-  moments.push({ revision: last, pairs: await lastingPairs(url, last) });
+  moments.push({ revision: last, pairs: await unleasedPairs(url, last) });
   await storeChanges(store, record, history.changes);
   await node.stop();
 });
@@ -163,7 +163,7 @@ test('a node is restored to two different revisions from the same change log', a
     node.start();
     await cluster.isHealthy();
     await node.isSettled();
-    expect(await lastingPairs(`http://${node.endpoint}`)).toEqual(pairs);
+    expect(await unleasedPairs(`http://${node.endpoint}`)).toEqual(pairs);
     await node.stop();
   }
 });
@@ -189,7 +189,7 @@ test('a lost cluster is restored to its last change, and then to an earlier revi
   await heirs.isHealthy();
   const expectPairsOf = async (moment: (typeof moments)[number] | undefined) => {
     for (const { endpoint } of heirs.nodes) {
-      expect(await lastingPairs(`http://${endpoint}`)).toEqual(moment?.pairs);
+      expect(await unleasedPairs(`http://${endpoint}`)).toEqual(moment?.pairs);
     }
     const { revision } = (await ownKeys(heirs.node(0).endpoint))['/_e2d/snapshot'] as {
       revision: number;

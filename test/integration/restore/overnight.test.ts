@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { fileShelf, type Shelf } from '../../support/shelf.ts';
+import { fileTestStore, type Shelf } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -33,7 +33,7 @@ function isFenced(node: TestNode): Promise<unknown> {
 }
 
 test('S29: three new machines restore every acknowledged write, and the old ones stay down', async () => {
-  const { shelf, remove } = fileShelf();
+  const { shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const evening = newMachines(3, shelf.access);
   await evening.startHealthy();
@@ -53,7 +53,7 @@ test('S29: three new machines restore every acknowledged write, and the old ones
 });
 
 test('S29: one node without a change log: a restart invalidates the shutdown record, and the next stop writes a new one', async () => {
-  const { shelf, remove } = fileShelf(['--snapshot-interval', '1h']);
+  const { shelf, remove } = fileTestStore(['--snapshot-interval', '1h']);
   onTestFinished(remove);
   const evening = newMachines(1, shelf.flags);
   await evening.startHealthy();

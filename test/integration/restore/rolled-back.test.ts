@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
-import { fileShelf, shelfAt } from '../../support/shelf.ts';
+import { fileTestStore, testStoreAt } from '../../support/shelf.ts';
 import { expectSameKeys, haveRecorded, newLineage } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
@@ -11,7 +11,7 @@ import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 const longEnoughMs = 3_000;
 
 test('after a disk is reverted, written to and lost, the latest writes are restored once the share is mounted', async () => {
-  const { folder, shelf, remove } = fileShelf();
+  const { folder, shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
@@ -32,14 +32,19 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   expect(readFileSync(mark, 'utf8')).toBe(marked);
 
   // S24: status must report a missing backup store even when there is nothing to write.
-  const isMissed = async () => (await node.report()).warnings.join().includes('has no mark of the');
+  const isKnownSnapshotMissing = async () =>
+    (await node.report()).warnings.join().includes('has no mark of the');
   const explain = () => node.explain();
   renameSync(folder, `${folder}.away`);
   mkdirSync(folder);
-  await waitUntil(isMissed, { what: 'the store is missed', withinMs: 20_000, explain });
+  await waitUntil(isKnownSnapshotMissing, {
+    what: 'the store is missed',
+    withinMs: 20_000,
+    explain,
+  });
   rmSync(folder, { recursive: true });
   renameSync(`${folder}.away`, folder);
-  const isBack = async () => !(await isMissed());
+  const isBack = async () => !(await isKnownSnapshotMissing());
   await waitUntil(isBack, { what: 'the store is back', withinMs: 20_000, explain });
 
   await node.killBoth();
@@ -79,7 +84,7 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   expect(readdirSync(folder)).toEqual([]);
 
   rmSync(folder, { recursive: true });
-  const [newest] = (await shelfAt(`${folder}.away`, folder, []).restorable()).filter(
+  const [newest] = (await testStoreAt(`${folder}.away`, folder, []).restorable()).filter(
     ({ ordinal }) => ordinal > 0,
   );
   const name = String(newest?.id);

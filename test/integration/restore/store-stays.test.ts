@@ -4,9 +4,9 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
 import { identityOf } from '../../support/recovery.ts';
-import { fileShelf, s3Shelf } from '../../support/shelf.ts';
-import { makeLibrary } from '../../support/snapshot-library.ts';
-import { expectSameKeys, expectUntouched, fillAndShelve } from '../../support/total-loss.ts';
+import { fileTestStore, s3Shelf } from '../../support/shelf.ts';
+import { makeSnapshotLibrary } from '../../support/snapshot-library.ts';
+import { expectSameKeys, expectUntouched, fillAndSnapshot } from '../../support/total-loss.ts';
 
 describe('a power loss with intact disks and an older snapshot in the backup store', () => {
   test.each([1, 3])(
@@ -17,7 +17,7 @@ describe('a power loss with intact disks and an older snapshot in the backup sto
       const cluster = new TestCluster({ size, flags: shelf.flags });
       onTestFinished(() => cluster.destroy());
       await cluster.startHealthy();
-      const { lineage } = await fillAndShelve(cluster, shelf);
+      const { lineage } = await fillAndSnapshot(cluster, shelf);
       server.faults.add({ method: 'PUT', status: 403 });
       const writer = cluster.writer();
       await writer.hasWritten(50);
@@ -57,7 +57,7 @@ describe('a new cluster with its own data that uses the backup store of an old c
   ];
 
   test('writes and prunes only its own lineage', async () => {
-    const library = await makeLibrary();
+    const library = await makeSnapshotLibrary();
     onTestFinished(library.remove);
     const { shelf, remove } = library.copy(undefined, greedy);
     onTestFinished(remove);
@@ -107,12 +107,12 @@ describe('a new cluster with its own data that uses the backup store of an old c
   });
 
   test('an empty directory is a valid backup store, and the first cluster bootstraps', async () => {
-    const { shelf, remove } = fileShelf();
+    const { shelf, remove } = fileTestStore();
     onTestFinished(remove);
     const cluster = new TestCluster({ size: 1, flags: shelf.flags });
     onTestFinished(() => cluster.destroy());
     await cluster.startHealthy();
-    const { snapshot } = await fillAndShelve(cluster, shelf);
+    const { snapshot } = await fillAndSnapshot(cluster, shelf);
     expect(snapshot).toMatchObject({ parent: null, requiredSize: 1 });
   });
 });

@@ -3,9 +3,9 @@ import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { fileShelf, type Shelf, s3Shelf } from '../../support/shelf.ts';
+import { fileTestStore, type Shelf, s3Shelf } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
-import { expectRestored, fillAndShelve, loseAll } from '../../support/total-loss.ts';
+import { expectRestored, fillAndSnapshot, loseAll } from '../../support/total-loss.ts';
 
 function clusterOn(shelf: Shelf, size: number): TestCluster {
   const cluster = new TestCluster({ size, flags: shelf.flags });
@@ -14,7 +14,7 @@ function clusterOn(shelf: Shelf, size: number): TestCluster {
 }
 
 function folderShelf(flags: readonly string[] = []) {
-  const shelf = fileShelf(flags);
+  const shelf = fileTestStore(flags);
   onTestFinished(shelf.remove);
   return shelf;
 }
@@ -24,7 +24,7 @@ describe('a cluster that loses every process and disk is restored automatically'
     const { shelf } = folderShelf();
     const cluster = clusterOn(shelf, size);
     await cluster.startHealthy();
-    const lost = await loseAll(cluster, shelf, await fillAndShelve(cluster, shelf));
+    const lost = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
     cluster.start();
     await expectRestored(cluster, shelf, lost);
   });
@@ -34,7 +34,7 @@ describe('a cluster that loses every process and disk is restored automatically'
     const cluster = clusterOn(shelf, 3);
     for (const node of cluster.nodes) node.name = null;
     await cluster.startHealthy();
-    const filled = await fillAndShelve(cluster, shelf);
+    const filled = await fillAndSnapshot(cluster, shelf);
     await Promise.all(
       cluster.nodes.map((node) => node.hasRecorded('its member', ({ reach }) => reach !== null)),
     );
@@ -63,7 +63,7 @@ describe('a cluster that loses every process and disk is restored automatically'
     onTestFinished(() => server.close());
     const cluster = clusterOn(shelf, size);
     await cluster.startHealthy();
-    const lost = await loseAll(cluster, shelf, await fillAndShelve(cluster, shelf));
+    const lost = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
     expect(lost.snapshot.encryptionKeyId).not.toBeNull();
     const asked = server.requests.length;
     cluster.start();
@@ -81,7 +81,7 @@ describe('a cluster that loses every process and disk is restored automatically'
     const { shelf } = folderShelf(['--snapshot-compression', ...presumeLost]);
     const before = clusterOn(shelf, from);
     await before.startHealthy();
-    const lost = await loseAll(before, shelf, await fillAndShelve(before, shelf));
+    const lost = await loseAll(before, shelf, await fillAndSnapshot(before, shelf));
     const after = clusterOn(shelf, to);
     after.start();
     await expectRestored(after, shelf, lost);
@@ -91,10 +91,10 @@ describe('a cluster that loses every process and disk is restored automatically'
     const { shelf } = folderShelf();
     const cluster = clusterOn(shelf, 3);
     await cluster.startHealthy();
-    const first = await loseAll(cluster, shelf, await fillAndShelve(cluster, shelf));
+    const first = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
     cluster.start();
     const lineage = await expectRestored(cluster, shelf, first);
-    const more = await fillAndShelve(cluster, shelf, 60);
+    const more = await fillAndSnapshot(cluster, shelf, 60);
     expect(more.snapshot.lineage).toBe(lineage);
     const second = await loseAll(cluster, shelf, more);
     cluster.start();

@@ -3,12 +3,12 @@ import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { type FileShelf, type Shelf, shelfAt } from '../../support/shelf.ts';
+import { type FileTestStore, type Shelf, testStoreAt } from '../../support/shelf.ts';
 import {
   type Damage,
   damages,
   type Library,
-  makeLibrary,
+  makeSnapshotLibrary,
   presumeLost,
   type Volume,
 } from '../../support/snapshot-library.ts';
@@ -28,12 +28,16 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   let library: Library;
 
   beforeAll(async () => {
-    library = await makeLibrary();
+    library = await makeSnapshotLibrary();
   });
 
   afterAll(() => library.remove());
 
-  function copyOf(of: Library, volumes?: readonly Volume[], flags?: readonly string[]): FileShelf {
+  function copyOf(
+    of: Library,
+    volumes?: readonly Volume[],
+    flags?: readonly string[],
+  ): FileTestStore {
     const copy = of.copy(volumes, flags);
     onTestFinished(copy.remove);
     return copy;
@@ -140,14 +144,14 @@ describe('with empty disks and no snapshot that can be restored automatically', 
 
   test('a new machine waits for an operator, because the old one may only be powered off (S2)', async () => {
     const { folder } = copyOf(library);
-    const waiting = await waits(started(shelfAt(folder, folder, [])), 'S2');
+    const waiting = await waits(started(testStoreAt(folder, folder, [])), 'S2');
     expect(waiting?.sentence).toContain('may still have its data');
     expect(waiting?.command).toContain('e2d restore latest');
   });
 
   test('snapshots of two lineages: e2d asks which one to restore (S6)', async () => {
     const { folder, shelf } = copyOf(library);
-    const stranger = await makeLibrary();
+    const stranger = await makeSnapshotLibrary();
     onTestFinished(stranger.remove);
     const other = copyOf(stranger, [stranger.older]);
     cpSync(other.folder, folder, { recursive: true });
@@ -225,10 +229,13 @@ describe('with empty disks and no snapshot that can be restored automatically', 
       return ['--snapshot-encryption', '--snapshot-encryption-key-file', join(folder, name)];
     };
     const { folder } = copyOf(library, []);
-    const secret = await makeLibrary(keyFile('right', folder));
+    const secret = await makeSnapshotLibrary(keyFile('right', folder));
     onTestFinished(secret.remove);
     const copy = copyOf(secret);
-    const shelf = shelfAt(copy.folder, copy.folder, [...presumeLost, ...keyFile('wrong', folder)]);
+    const shelf = testStoreAt(copy.folder, copy.folder, [
+      ...presumeLost,
+      ...keyFile('wrong', folder),
+    ]);
     const cluster = started(shelf);
     await waits(cluster, 'S1');
     // R17: the remedy must name the key, not the backup store.

@@ -1,12 +1,17 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { fill } from '../../support/keyspace.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
-import { expectSameKeys, fillAndShelve, newLineage, patiently } from '../../support/total-loss.ts';
+import {
+  expectSameKeys,
+  fillAndSnapshot,
+  newLineage,
+  patiently,
+} from '../../support/total-loss.ts';
 
 test('S6: a drill that wrote to the backup store is not mistaken for the lost idle cluster', async () => {
-  const { shelf, remove } = fileShelf();
+  const { shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const clusterWith = (...flags: string[]) => {
     const cluster = new TestCluster({ size: 1, flags: [...shelf.flags, ...flags] });
@@ -15,7 +20,7 @@ test('S6: a drill that wrote to the backup store is not mistaken for the lost id
   };
   const living = clusterWith();
   await living.startHealthy();
-  const { snapshot, pairs, lineage } = await fillAndShelve(living, shelf);
+  const { snapshot, pairs, lineage } = await fillAndSnapshot(living, shelf);
   const restore = async ({ dataDir }: TestNode) => {
     const word = ['--yes', '--lineage', lineage, '--data-dir', dataDir];
     const approved = await runE2d('restore', snapshot.id, ...word, ...patiently);
@@ -49,14 +54,14 @@ test('S6: a drill that wrote to the backup store is not mistaken for the lost id
 });
 
 test('S1: a node that lost its data and has no backup URL waits instead of starting an empty cluster', async () => {
-  const { shelf, remove } = fileShelf();
+  const { shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 1 });
   onTestFinished(() => cluster.destroy());
   const node = cluster.node(0);
   node.start(...shelf.flags);
   await cluster.isHealthy();
-  const { pairs } = await fillAndShelve(cluster, shelf);
+  const { pairs } = await fillAndSnapshot(cluster, shelf);
   await node.killBoth();
   await node.loseDisk();
   node.start();

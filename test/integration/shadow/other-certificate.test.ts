@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { asyncScheduler } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
-import { createReadingPool } from '../../../src/etcd/client/reading-endpoint.ts';
+import { createReadOnlyPool } from '../../../src/etcd/client/reading-endpoint.ts';
 import { createShadowEffects } from '../../../src/node/shadow/effects.ts';
 import { neighbourAt$ } from '../../../src/node/shadow/neighbour.ts';
 import { ShadowHost, type ShadowResources } from '../../../src/node/shadow/shadow-host.ts';
@@ -30,7 +30,7 @@ test('an etcd whose certificate lacks its address is reported, and not treated a
 
   const [ca, own] = [authority.certificate, certificate].map((text) => Buffer.from(text));
   const shown = { ...(ca && { ca }), ...(own && { certificate: own }), key: Buffer.from(key) };
-  const pool = createReadingPool({ tls: shown });
+  const pool = createReadOnlyPool({ tls: shown });
   onTestFinished(() => pool.close());
   const urls = { clientAdvertise: clientUrl, peerAdvertise: peerUrl };
   const config = { dataDir, stateDir: `${dataDir}.observed`, urls } as never;

@@ -4,7 +4,7 @@ import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { EndpointTls } from '../../../src/etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
-import { faultOf, isDistrust } from '../../../src/etcd/client/etcd-fault.ts';
+import { faultOf, isCertificateError } from '../../../src/etcd/client/etcd-fault.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster, type TestClusterOptions } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
@@ -90,7 +90,7 @@ test('commands that talk to etcd use TLS', async () => {
   const foreign = new CertificateAuthority('foreign');
   const [ca, foreignCa] = [readFileSync(tls.caFile), Buffer.from(foreign.certificate)];
   for (const shown of [undefined, { ca: foreignCa }, { ca }]) {
-    expect(await faultOfAsking(node, shown)).toSatisfy(isDistrust);
+    expect(await faultOfAsking(node, shown)).toSatisfy(isCertificateError);
   }
   await node.gateway.put('kept', 'yes', 60_000);
   const file = join(node.dataDir, 'saved.db');

@@ -1,5 +1,5 @@
 import { onTestFinished, test } from 'vitest';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import { WholeLife } from '../../support/whole-life.ts';
 
 const cases = [
@@ -11,7 +11,7 @@ const cases = [
 test.each(cases)(
   'a cluster of $size goes through its whole lifecycle over TLS: $tls',
   async ({ size, tls }) => {
-    const { shelf, remove } = fileShelf();
+    const { shelf, remove } = fileTestStore();
     onTestFinished(remove);
     const life = new WholeLife(shelf, { size, tls });
     onTestFinished(() => life.cluster.destroy());

@@ -6,7 +6,7 @@ import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
-import { fileShelf } from '../../support/shelf.ts';
+import { fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -16,7 +16,7 @@ const flags = ['--health-check-timeout', '30s', '--max-removals-per-hour', '100'
 
 /** Three nodes with certificates and a backup store, and clients that connect as etcd users. */
 export class GuardedCluster {
-  readonly #shelf = fileShelf();
+  readonly #shelf = fileTestStore();
   readonly shelf = this.#shelf.shelf;
   readonly storeFlags = ['--snapshot-backup-url', `file://${this.#shelf.folder}`];
   readonly cluster: TestCluster;

@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { keepUserKnown, tellRefusals, userOf } from '../../../src/certificates/user-register.ts';
+import {
+  keepUserRegistered,
+  logAuthRejections,
+  userOf,
+} from '../../../src/certificates/user-register.ts';
 import type { EndpointTls } from '../../../src/etcd/client/connection.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -56,7 +60,7 @@ describe('e2d registers its etcd user in the cluster', () => {
     const ending = new AbortController();
     const member = { id: 'm1', name: 'n1' };
     const parts = { shown: () => world.shown, serverKey, own, clock, log };
-    const ended = keepUserKnown(parts, member, ending.signal).catch((reason) => reason);
+    const ended = keepUserRegistered(parts, member, ending.signal).catch((reason) => reason);
     /** Advances the clock. All work that starts by `untilMs` has finished when this resolves. */
     const passed = async (untilMs: number) => {
       await settled();
@@ -140,7 +144,7 @@ describe('e2d registers its etcd user in the cluster', () => {
 test('logs permission errors immediately and then once a minute, and ignores other errors', () => {
   const told: unknown[] = [];
   let nowMs = 0;
-  const tell = tellRefusals({
+  const tell = logAuthRejections({
     clock: { nowMs: () => nowMs },
     log: { warn: ({ fault }: { fault: string }) => told.push(fault) } as never,
   });

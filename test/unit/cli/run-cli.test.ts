@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { commands } from '../../../src/cli/commands.ts';
-import { whichNode } from '../../../src/cli/common-flags.ts';
+import { nodeSelectionFlags } from '../../../src/cli/common-flags.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
 import { optionNames, options } from '../../../src/config/options.ts';
 
@@ -168,7 +168,7 @@ describe('bad usage exits with 2, and prints the reason and a remedy', () => {
 });
 
 test('every node command selects the node with the same flags', () => {
-  const nodeFlags = Object.keys(whichNode);
+  const nodeFlags = Object.keys(nodeSelectionFlags);
   const others = commands.filter(({ flags }) => !nodeFlags.every((name) => name in flags));
   expect(others.map(({ words }) => words.join(' ')).toSorted()).toEqual([
     'completion',

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { ageInWords, sizeInWords } from '../../../src/cli/output/amounts.ts';
+import { formatAge, formatSize } from '../../../src/cli/output/amounts.ts';
 import { byteProgress } from '../../../src/cli/output/byte-progress.ts';
 import { backupName, rotateBackups } from '../../../src/cli/snapshot/backup-files.ts';
 import { renderSnapshot } from '../../../src/cli/snapshot/render.ts';
@@ -21,7 +21,7 @@ test.each([
   [1.5 * mebibyte, '1.5 MiB'],
   [3 * 2 ** 30, '3.0 GiB'],
 ])('%d bytes are %s', (bytes, words) => {
-  expect(sizeInWords(bytes)).toBe(words);
+  expect(formatSize(bytes)).toBe(words);
 });
 
 test.each([
@@ -32,7 +32,7 @@ test.each([
   [3_605_000, '1h'],
   [90_061_000, '1d1h'],
 ])('%d ms are %s', (durationMs, words) => {
-  expect(ageInWords(durationMs)).toBe(words);
+  expect(formatAge(durationMs)).toBe(words);
 });
 
 describe('progress', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { watchRoom } from '../../../src/defrag/database-room.ts';
+import { watchDatabaseUsage } from '../../../src/defrag/database-room.ts';
 import { createLog } from '../../../src/log/create-log.ts';
 import { VirtualTime } from '../../../src/simulation/virtual-time.ts';
 import { settledVoter } from '../../support/chart-run.ts';
@@ -20,7 +20,7 @@ test('warns once about a filling database, before etcd refuses writes', async ()
     if (sizeBytes === null) throw new Error('etcd is not up yet');
     return { sizeBytes, inUseBytes: 8_000_000, quotaBytes: 20_000_000 };
   };
-  const watch = watchRoom({ room }, { clock, log, driver: settledVoter() });
+  const watch = watchDatabaseUsage({ room }, { clock, log, driver: settledVoter() });
   await time.runUntil(10_000);
   expect(watch.room()).toBeNull();
   for (const size of [10_000_000, 19_100_000, null, 19_200_000]) {

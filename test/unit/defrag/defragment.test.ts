@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { defragment, weighDatabases } from '../../../src/defrag/defragment.ts';
+import { defragment, measureDatabases } from '../../../src/defrag/defragment.ts';
 import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import { lockKey, pauseKey } from '../../../src/etcd/membership/keys.ts';
@@ -55,7 +55,7 @@ test('S14: members are defragmented one at a time, the leader last', async () =>
     own: pool.at(machineAt(run.world, 0).config.urls.clientAdvertise),
     endpoints: pool,
   };
-  const weighed = await answerOf(run, weighDatabases(cluster, new AbortController().signal));
+  const weighed = await answerOf(run, measureDatabases(cluster, new AbortController().signal));
   const leaderId = async () => (await answerOf(run, cluster.own.status())).leaderId;
   expect(weighed.at(-1)?.memberId).toBe(await leaderId());
   const { members, obstacle } = await answerOf(run, begin(), 30_000);

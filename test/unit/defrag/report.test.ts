@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { defragmentationNews } from '../../../src/defrag/report.ts';
+import { defragmentationLogEvents } from '../../../src/defrag/report.ts';
 import { member, settings, status, statuses } from '../../support/builders.ts';
 import { type ChartRun, observed, settledVoter } from '../../support/chart-run.ts';
 
@@ -22,7 +22,7 @@ function weighing(): ChartRun {
 
 /** Returns a function that gives the log events for the last step of a run. */
 function teller() {
-  const tell = defragmentationNews();
+  const tell = defragmentationLogEvents();
   return ({ snapshot, events }: ChartRun, started = '') =>
     tell({
       snapshot,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { HostSurvey } from '../../../machines/disk-facts.ts';
-import { patientLook } from '../../../src/disk/patient-look.ts';
+import { withDiskTimeout } from '../../../src/disk/patient-look.ts';
 import { hostSurvey } from '../../support/builders.ts';
 
 /** A disk that responds on demand, with a manually advanced clock. */
@@ -21,7 +21,7 @@ function slowDisk() {
     },
     clearTimeout: (timer: unknown) => void timers.delete(timer as () => void),
   };
-  const look = patientLook(() => new Promise((answer) => answers.push(answer)), {
+  const look = withDiskTimeout(() => new Promise((answer) => answers.push(answer)), {
     dataDir: '/data',
     clock,
   });

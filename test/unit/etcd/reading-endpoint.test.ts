@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { readingEndpoint } from '../../../src/etcd/client/reading-endpoint.ts';
+import { readOnlyEndpoint } from '../../../src/etcd/client/reading-endpoint.ts';
 
 const names = Object.keys(createEtcdEndpoint('http://127.0.0.1:1')).filter(
   (name) => !['url', 'close', 'transact'].includes(name),
@@ -19,7 +19,7 @@ function reading() {
   const reached: string[] = [];
   const method = (name: string) => async () => reached.push(name);
   const all = Object.fromEntries([...names, 'transact'].map((name) => [name, method(name)]));
-  const endpoint = readingEndpoint({ ...all, url: 'http://a:2379' } as unknown as EtcdEndpoint);
+  const endpoint = readOnlyEndpoint({ ...all, url: 'http://a:2379' } as unknown as EtcdEndpoint);
   return { reached, endpoint: endpoint as unknown as Record<string, () => Promise<unknown>> };
 }
 
@@ -37,7 +37,7 @@ test.each(names)('%s reaches etcd only if it is read-only', async (name) => {
 test('an attempted write is reported, even if the caller ignores the error', async () => {
   let tries = 0;
   const etcd = createEtcdEndpoint('http://127.0.0.1:1');
-  const { revokeLease } = readingEndpoint(etcd, () => {
+  const { revokeLease } = readOnlyEndpoint(etcd, () => {
     tries += 1;
   });
   await revokeLease('1').catch(() => undefined);

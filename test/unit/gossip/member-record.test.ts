@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import {
-  judgeAlive,
-  judgeDead,
-  judgeSuspect,
+  evaluateAlive,
+  evaluateDead,
+  evaluateSuspect,
   type MemberRecord,
   malformation,
   type RecordState,
 } from '../../../src/gossip/member-record.ts';
 import type { Alive } from '../../../src/gossip/messages.ts';
 import {
-  judgeAliveAboutSelf,
+  evaluateAliveAboutSelf,
   mustRefuteAccusation,
   refutingIncarnation,
 } from '../../../src/gossip/self-record.ts';
@@ -94,7 +94,7 @@ describe('an alive message about another node', () => {
       kind: 'malformed',
     },
   ])('$what: $kind', ({ record, message, kind }) => {
-    expect(judgeAlive(record, message, context).kind).toBe(kind);
+    expect(evaluateAlive(record, message, context).kind).toBe(kind);
   });
 
   test.each([
@@ -104,7 +104,7 @@ describe('an alive message about another node', () => {
     'a dead name after $deadForMs of 10 s may be taken elsewhere: $kind',
     ({ deadForMs, kind }) => {
       const record = known('dead', { stateChangedAtMs: nowMs - deadForMs });
-      const verdict = judgeAlive(record, alive({ addr: elsewhere, incarnation: 1 }), {
+      const verdict = evaluateAlive(record, alive({ addr: elsewhere, incarnation: 1 }), {
         ...context,
         deadNodeReclaimTimeMs: 10_000,
       });
@@ -113,7 +113,7 @@ describe('an alive message about another node', () => {
   );
 
   test('updates the record, and keeps the time of the last state change', () => {
-    const verdict = judgeAlive(known('alive'), alive(), context);
+    const verdict = evaluateAlive(known('alive'), alive(), context);
     expect(verdict).toEqual({
       kind: 'accepted',
       record: known('alive', { incarnation: 6, meta: Uint8Array.of(2) }),
@@ -121,13 +121,13 @@ describe('an alive message about another node', () => {
   });
 
   test('a node that comes back gets a new state change time', () => {
-    const verdict = judgeAlive(known('dead'), alive(), context);
+    const verdict = evaluateAlive(known('dead'), alive(), context);
     expect(verdict).toMatchObject({ record: { state: 'alive', stateChangedAtMs: nowMs } });
   });
 
   test('the received buffer is not kept', () => {
     const meta = Uint8Array.of(9);
-    const verdict = judgeAlive(undefined, alive({ meta }), context);
+    const verdict = evaluateAlive(undefined, alive({ meta }), context);
     meta[0] = 0;
     expect(verdict).toMatchObject({ record: { meta: Uint8Array.of(9) } });
   });
@@ -166,7 +166,7 @@ describe('a suspicion about another node', () => {
     { state: 'left', incarnation: 6, kind: 'ignored' },
   ])('$state, incarnation $incarnation of 5: $kind', ({ state, incarnation, kind }) => {
     const suspect = { type: 'suspect', node: 'a', from: 'b', incarnation } as const;
-    const verdict = judgeSuspect(known(state), suspect, nowMs);
+    const verdict = evaluateSuspect(known(state), suspect, nowMs);
     expect(verdict.kind).toBe(kind);
     if (verdict.kind === 'accepted') {
       expect(verdict.record).toEqual(known('suspect', { incarnation, stateChangedAtMs: nowMs }));
@@ -175,7 +175,7 @@ describe('a suspicion about another node', () => {
 
   test('an unknown node is not suspected', () => {
     const suspect = { type: 'suspect', node: 'a', from: 'b', incarnation: 1 } as const;
-    expect(judgeSuspect(undefined, suspect, nowMs).kind).toBe('ignored');
+    expect(evaluateSuspect(undefined, suspect, nowMs).kind).toBe('ignored');
   });
 });
 
@@ -190,7 +190,11 @@ describe('the death of another node', () => {
     { state: 'left', incarnation: 9, from: 'b', result: 'ignored' },
   ])('$state, incarnation $incarnation of 5, reported by $from: $result', (row) => {
     const { state, incarnation, from, result } = row;
-    const verdict = judgeDead(known(state), { type: 'dead', node: 'a', from, incarnation }, nowMs);
+    const verdict = evaluateDead(
+      known(state),
+      { type: 'dead', node: 'a', from, incarnation },
+      nowMs,
+    );
     expect(verdict.kind === 'accepted' ? verdict.record.state : verdict.kind).toBe(result);
   });
 });
@@ -213,7 +217,7 @@ describe('a message about this node', () => {
       meaning: 'conflict',
     },
   ])('$what: $meaning', ({ message, meaning }) => {
-    expect(judgeAliveAboutSelf(self, message)).toBe(meaning);
+    expect(evaluateAliveAboutSelf(self, message)).toBe(meaning);
   });
 
   test.each([

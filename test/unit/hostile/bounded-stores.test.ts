@@ -4,7 +4,7 @@ import { Catalogue } from '../../../src/backup/catalogue/read-catalogue.ts';
 import { table } from '../../../src/cli/output/table.ts';
 import { presentError } from '../../../src/cli/present-error.ts';
 import { renderSnapshots } from '../../../src/cli/snapshot/render-list.ts';
-import { tellProblems } from '../../../src/cli/snapshot/session.ts';
+import { printWarnings } from '../../../src/cli/snapshot/session.ts';
 import { renderStatus } from '../../../src/cli/status/render.ts';
 import { E2dError } from '../../../src/errors/e2d-error.ts';
 import { classifyExit } from '../../../src/etcd/process/classify-exit.ts';
@@ -43,7 +43,7 @@ describe('control sequences do not reach the terminal', () => {
       },
       errIsTerminal: true,
     };
-    tellProblems([`${steering}\nforged`], { terminal });
+    printWarnings([`${steering}\nforged`], { terminal });
     expect(told).toBe('Warning: ?]0;title??2J??forged\n');
   });
 

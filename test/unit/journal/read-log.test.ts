@@ -80,7 +80,7 @@ test('wherever a log is cut off, all whole lines of it are read', async () => {
 });
 
 describe('what is no event log is said to be none:', () => {
-  const notOurs = 'E2D_LOG_FOREIGN: x.jsonl is no event log of e2d:';
+  const stateDirOwnerError = 'E2D_LOG_FOREIGN: x.jsonl is no event log of e2d:';
   test.each([
     ['nothing', '', 'it is empty'],
     ['text', 'hello\nworld\n', 'its first line is no JSON'],
@@ -92,7 +92,9 @@ describe('what is no event log is said to be none:', () => {
     ['a blob', 'x'.repeat(2_000), 'its first line is longer than 1000 bytes'],
     ['packed text', gzipSync('hello\n'), 'its first line is no JSON'],
   ])('%s', async (_, text, problem) => {
-    expect(await problemOf(read(text, { maxLineBytes: 1_000 }))).toBe(`${notOurs} ${problem}.`);
+    expect(await problemOf(read(text, { maxLineBytes: 1_000 }))).toBe(
+      `${stateDirOwnerError} ${problem}.`,
+    );
   });
 });
 

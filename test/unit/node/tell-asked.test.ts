@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createLog } from '../../../src/log/create-log.ts';
-import { tellAsked } from '../../../src/node/control.ts';
+import { logAdminRequest } from '../../../src/node/control.ts';
 
 test('logs who made a request, in both log formats', async () => {
   const order = { kind: 'approve', snapshotId: null, lineage: null } as const;
@@ -14,7 +14,7 @@ test('logs who made a request, in both log formats', async () => {
     const lines: string[] = [];
     const destination = { write: (line: string) => void lines.push(line) };
     const log = await createLog({ level: 'info', format, destination });
-    tellAsked({ ...asked, caller }, log);
+    logAdminRequest({ ...asked, caller }, log);
     const told = lines.join('');
     expect(told).toContain('olga (operator, 10.0.0.9) ordered: restore.');
     expect(told).toMatch(/askedBy\W+kind\W+remote/);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { asyncScheduler, NEVER, of, Subject } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { NodeEvent } from '../../../machines/node/events.ts';
-import { eventSentence } from '../../../src/journal/replay/event-words.ts';
+import { describeEvent } from '../../../src/journal/replay/event-words.ts';
 import { createObservers } from '../../../src/node/observers.ts';
 import { askUnheard$ } from '../../../src/peers/unheard.ts';
 import { unheardFile } from '../../../src/peers/unheard-file.ts';
@@ -94,7 +94,7 @@ test('a failing --peer-discovery source emits an event when it fails and when it
   await expect.poll(() => looks.count).toBeGreaterThan(3);
   const changed = { type: 'gossip.changed', atMs: 0, peers: [] };
   expect(events).toEqual([{ ...changed, undiscovered: problems }, changed]);
-  expect(events.map(eventSentence)).toEqual([
+  expect(events.map(describeEvent)).toEqual([
     `Gossip shows no other node. ${problems[0]}`,
     'Gossip shows no other node.',
   ]);

@@ -8,7 +8,7 @@ import { E2dError } from '../../../src/errors/e2d-error.ts';
 import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { Keyring } from '../../../src/gossip/wire/keyring.ts';
 import { createLog } from '../../../src/log/create-log.ts';
-import { readyOrHeard } from '../../../src/peers/wait-in-gossip.ts';
+import { prepareWhileGossiping } from '../../../src/peers/wait-in-gossip.ts';
 import { identity } from '../../support/builders.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { load } from '../config/machine.ts';
@@ -51,7 +51,7 @@ test.each<[string, Readonly<Record<string, string>>]>([
       return { keyring: new Keyring([randomBytes(32)]), follow };
     };
     const waiting = { log, signal, reload, onTrouble, openKeys };
-    expect(await readyOrHeard(config, getReady, waiting)).toBe('ready');
+    expect(await prepareWhileGossiping(config, getReady, waiting)).toBe('ready');
     expect(new Set(troubles)).toEqual(new Set(['E2D_TLS_REFUSED']));
     expect(steps).toEqual(['tried', 'keys followed', 'tried', 'tried', 'keys left', 'tried']);
   },

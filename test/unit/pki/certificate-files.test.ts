@@ -12,7 +12,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { filesOf, makeWay, type NewFile, writeFiles } from '../../../src/pki/certificate-files.ts';
+import {
+  checkOutputPaths,
+  filesOf,
+  type NewFile,
+  writeFiles,
+} from '../../../src/pki/certificate-files.ts';
 
 let dir: string;
 const at = (name: string) => join(dir, name);
@@ -93,19 +98,19 @@ describe('conflicting files', () => {
     await writeFile(at('b'), '');
     await symlink(at('nowhere'), at('c'));
     const paths = [at('a'), at('b'), at('c')];
-    await expect(makeWay(paths, { force: false, forced })).rejects.toEqual(
+    await expect(checkOutputPaths(paths, { force: false, forced })).rejects.toEqual(
       expect.objectContaining({
         code: 'E2D_PKI_EXISTS',
         message: `Nothing was written, because ${at('b')}, ${at('c')} are there already.`,
         remedy: expect.stringContaining(forced),
       }),
     );
-    await expect(makeWay(paths, { force: true, forced })).resolves.toBeUndefined();
-    await expect(makeWay([at('a')], { force: false, forced })).resolves.toBeUndefined();
+    await expect(checkOutputPaths(paths, { force: true, forced })).resolves.toBeUndefined();
+    await expect(checkOutputPaths([at('a')], { force: false, forced })).resolves.toBeUndefined();
   });
 
   test('include one path given for both certificate and key, even with force', async () => {
-    await expect(makeWay([at('a'), at('a')], { force: true, forced })).rejects.toEqual(
+    await expect(checkOutputPaths([at('a'), at('a')], { force: true, forced })).rejects.toEqual(
       expect.objectContaining({ code: 'E2D_PKI_FILE', message: expect.stringContaining(at('a')) }),
     );
   });

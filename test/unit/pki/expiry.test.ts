@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { expiryOf, expirySentence } from '../../../src/pki/expiry.ts';
+import { expiryOf, expiryWarning } from '../../../src/pki/expiry.ts';
 import { type Certificate, readCertificates } from '../../../src/pki/read-certificates.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
@@ -42,6 +42,6 @@ test.each([
   [-1, 'ran out at 2029-12-31T23:00:00Z'],
 ])('with %i hours left, the warning is: %s', (hours, said) => {
   const expiry = expiryOf([endingIn(hours)], now);
-  const sentence = expiry && expirySentence('/pki/peer.crt', expiry, 'renew it');
+  const sentence = expiry && expiryWarning('/pki/peer.crt', expiry, 'renew it');
   expect(sentence).toBe(said === null ? null : `the certificate /pki/peer.crt ${said}: renew it`);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { newsBetween } from '../../../src/playground/report-news.ts';
+import { eventsBetween } from '../../../src/playground/report-news.ts';
 import { type ObservedNode, viewOf } from '../../../src/playground/view-of.ts';
 import { degraded } from '../cli/status-example.ts';
 import { voting, wiped } from './view-example.ts';
@@ -15,41 +15,45 @@ const held = { state: 'held', sinceMs: 0, witnesses: [] } as const;
 
 describe('between two reports of a node', () => {
   test('no event is emitted if nothing changed or a report is missing', () => {
-    expect(newsBetween(degraded, { ...degraded })).toEqual([]);
-    expect(newsBetween(null, degraded)).toEqual([]);
-    expect(newsBetween(degraded, null)).toEqual([]);
+    expect(eventsBetween(degraded, { ...degraded })).toEqual([]);
+    expect(eventsBetween(null, degraded)).toEqual([]);
+    expect(eventsBetween(degraded, null)).toEqual([]);
   });
 
   test('losing and regaining quorum are reported', () => {
     const [with_, without] = [named('m1', { quorum: held }), named('m1', { quorum: lost })];
-    expect(newsBetween(with_, without)).toEqual(['has lost quorum']);
-    expect(newsBetween(without, with_)).toEqual(['has quorum']);
+    expect(eventsBetween(with_, without)).toEqual(['has lost quorum']);
+    expect(eventsBetween(without, with_)).toEqual(['has quorum']);
   });
 
   test('a node that never had quorum has not lost it', () => {
     const starting = named('m1', { quorum: { ...lost, state: 'unknown' } });
-    expect(newsBetween(starting, named('m1', { quorum: lost }))).toEqual(['is waiting for quorum']);
+    expect(eventsBetween(starting, named('m1', { quorum: lost }))).toEqual([
+      'is waiting for quorum',
+    ]);
   });
 
   test('only the new leader reports a leader change', () => {
     const before = { leader: 'm3', members: [] };
     const after = { leader: 'm2', members: [] };
-    expect(newsBetween(named('m2', before), named('m2', after))).toEqual(['leads the cluster now']);
-    expect(newsBetween(named('m1', before), named('m1', after))).toEqual([]);
+    expect(eventsBetween(named('m2', before), named('m2', after))).toEqual([
+      'leads the cluster now',
+    ]);
+    expect(eventsBetween(named('m1', before), named('m1', after))).toEqual([]);
   });
 
   test('the leader reports members that are added, promoted and removed', () => {
     const [m1, m2, learner] = degraded.members;
     if (m1 === undefined || m2 === undefined || learner === undefined) throw new Error('example');
     const at = (...members: StatusReport['members']) => named('m2', { leader: 'm2', members });
-    expect(newsBetween(at(m1, m2), at(m1, m2, learner))).toEqual([
+    expect(eventsBetween(at(m1, m2), at(m1, m2, learner))).toEqual([
       'sees the new member abc on the list, a learner',
     ]);
     const voter = { ...learner, name: 'm3', learner: false };
-    expect(newsBetween(at(m1, m2, learner), at(m1, m2, voter))).toEqual(['sees member m3 vote']);
-    expect(newsBetween(at(m1, m2), at(m2))).toEqual(['sees member m1 off the list']);
+    expect(eventsBetween(at(m1, m2, learner), at(m1, m2, voter))).toEqual(['sees member m3 vote']);
+    expect(eventsBetween(at(m1, m2), at(m2))).toEqual(['sees member m1 off the list']);
     const follower = named('m1', { leader: 'm2', members: [m2] });
-    expect(newsBetween({ ...follower, members: [m1, m2] }, follower)).toEqual([]);
+    expect(eventsBetween({ ...follower, members: [m1, m2] }, follower)).toEqual([]);
   });
 });
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
-import type { DowngradeRequest, ToldVersions } from '../../../src/etcd/client/endpoint.ts';
+import type { DowngradeRequest, ReportedVersions } from '../../../src/etcd/client/endpoint.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import { endDowngrade, lowerStorage } from '../../../src/rolling-restart/downgrade.ts';
 import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
@@ -13,7 +13,7 @@ const older = { cluster: '3.5.0', storage: '3.5.0' };
 const first = { minor: '3.5', isBegun: false };
 
 /** A fake etcd that moves to the next of these versions on each downgrade request. */
-function etcdOnItsWay(told: readonly ToldVersions[], isEnabled = false) {
+function etcdOnItsWay(told: readonly ReportedVersions[], isEnabled = false) {
   const asked: DowngradeRequest[] = [];
   const left = [...told];
   const now = () => left[0] ?? older;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
 import type { DriverEntry } from '../../../src/runtime/driver.ts';
-import { keepersIn } from '../../../src/simulation/change-faults.ts';
+import { changeLogWritersIn } from '../../../src/simulation/change-faults.ts';
 import type { Life } from '../../../src/simulation/life.ts';
 import { changingWorld } from './changing-world.ts';
 import { answerOf, clientOf, machineAt, memberIdOf, storeOf } from './checkers/run-world.ts';
@@ -86,14 +86,14 @@ test('a node that resumes continuous backup uploads what is pending, then idles'
   };
   const { run, write } = await changingWorld({ size: 3, delayMs: 5_000, stepped });
   const { world } = run;
-  const [first] = keepersIn(world);
+  const [first] = changeLogWritersIn(world);
   const other = world.machines.find((one) => one !== first);
   if (first === undefined || other === undefined) throw new Error('nobody stores the changes');
   await write(1, 100);
   await answerOf(run, clientOf(world, first).moveLeader(memberIdOf(other)), 3_000);
   await write(2, 5_000);
-  expect(keepersIn(world)).toEqual([other]);
+  expect(changeLogWritersIn(world)).toEqual([other]);
   await answerOf(run, clientOf(world, other).moveLeader(memberIdOf(first)), 3_000);
-  expect(keepersIn(world)).toEqual([first]);
+  expect(changeLogWritersIn(world)).toEqual([first]);
   expect(storings.length).toBeLessThan(10);
 });

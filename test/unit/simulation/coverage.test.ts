@@ -15,8 +15,8 @@ import {
 } from '../../../src/simulation/coverage.ts';
 import { faultKinds } from '../../../src/simulation/faults.ts';
 import {
+  acknowledgedBootstrapRun,
   bound,
-  boundToBegin,
   callOff,
   coordinating,
   failing,
@@ -88,7 +88,7 @@ const walks: Readonly<Record<string, () => ChartRun>> = {
     return run.done('discardStaged', null);
   },
   'and a plan for a cluster that does not run yet': () =>
-    boundToBegin().send({
+    acknowledgedBootstrapRun().send({
       type: 'operator.restore.requested',
       order: { ...callOff, lineage: null },
     }),

@@ -4,7 +4,7 @@ import type { Checker } from '../../../src/simulation/checkers/checker.ts';
 import { OneLineage } from '../../../src/simulation/checkers/one-lineage.ts';
 import { Restores } from '../../../src/simulation/checkers/restores.ts';
 import { Shutdowns } from '../../../src/simulation/checkers/shutdowns.ts';
-import { StoreKept } from '../../../src/simulation/checkers/store-kept.ts';
+import { BackupRetentionChecker } from '../../../src/simulation/checkers/store-kept.ts';
 import { TrueState } from '../../../src/simulation/checkers/true-state.ts';
 import type { SimulatedMachine } from '../../../src/simulation/simulated-machine.ts';
 import type { ClusterDraft, SnapshotDraft, World } from '../../../src/simulation/world.ts';
@@ -27,7 +27,7 @@ export async function shutdownWorld(
   const get = (): World => run.world;
   const checkers: readonly Checker[] = [
     ...[new AcknowledgedWrites(), new OneLineage(), new Restores(get)],
-    ...[new StoreKept(get), new TrueState(get), new Shutdowns(get)],
+    ...[new BackupRetentionChecker(get), new TrueState(get), new Shutdowns(get)],
   ];
   const run = emptyWorld(checkers, {
     onExit: 'stop-etcd',

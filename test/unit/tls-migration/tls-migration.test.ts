@@ -3,8 +3,8 @@ import type { Identity, Member } from '../../../machines/facts.ts';
 import type { TlsListing } from '../../../machines/tls-migration/listing.ts';
 import {
   progressOf,
-  progressSentence,
   type TlsProgress,
+  tlsProgressMessage,
 } from '../../../machines/tls-migration/progress.ts';
 import { refuseStep } from '../../../machines/tls-migration/refuse-step.ts';
 import { etcdTlsFlags } from '../../../src/certificates/tls.ts';
@@ -160,6 +160,6 @@ describe('the migration progress message', () => {
       'TLS migration: n2 switched to TLS among members; n1, n3 done. Plain HTTP is still served to clients: let them all use https, then restart n2 without --tls-migration, one at a time',
     ],
   ])('%j', (standings, sentence) => {
-    expect(progressSentence(members(...standings))).toBe(sentence);
+    expect(tlsProgressMessage(members(...standings))).toBe(sentence);
   });
 });

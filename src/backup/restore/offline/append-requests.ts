@@ -48,7 +48,7 @@ export async function appendRequests(
  * Truncates the WAL up to an entry that the database has already applied, so that etcd does not
  * read the earlier entries.
  */
-export async function renewLog(member: string, index: number): Promise<void> {
+export async function truncateWal(member: string, index: number): Promise<void> {
   const [directory, snapshots] = [join(member, 'wal'), join(member, 'snap')];
   const [name = ''] = await walNamesIn(directory);
   const written = await readWritten(join(directory, name));

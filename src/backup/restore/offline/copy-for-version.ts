@@ -46,7 +46,7 @@ export async function copyForVersion<T>(
     return folder;
   };
   try {
-    const written = await writeAnew(request, newFolder);
+    const written = await rewriteForVersion(request, newFolder);
     const copy = await raised(written.file, request, await newFolder());
     return await work(await proven(copy, { ...written, request, folder: await newFolder() }));
   } finally {
@@ -59,7 +59,7 @@ interface Written {
   readonly keys: number;
 }
 
-async function writeAnew(
+async function rewriteForVersion(
   { file, from, to, signal }: VersionRequest,
   newFolder: () => Promise<string>,
 ): Promise<Written> {
@@ -71,7 +71,7 @@ async function writeAnew(
   const leases = await readDatabaseLeases(database);
   const source = await startScratchEtcd({ binaries: from, folder: old, signal });
   try {
-    if (source.hasUsers) throw forUsersOnly(to.version);
+    if (source.hasUsers) throw authEnabledCopyError(to.version);
     const target = await startScratchEtcd({ binaries: to, folder: next, signal });
     try {
       const keys = await copyKeys({ from: source, to: target, revision, leases }, { signal });
@@ -86,7 +86,7 @@ async function writeAnew(
 }
 
 /** etcd does not export user passwords, and a copy without users would expose all keys. */
-function forUsersOnly(version: string): E2dError {
+function authEnabledCopyError(version: string): E2dError {
   return new E2dError(
     `etcd answers its users only, and they cannot be taken along to etcd ${version}.`,
     {

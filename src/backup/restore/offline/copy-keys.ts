@@ -1,6 +1,6 @@
 import { systemClock } from '../../../clock/clock.ts';
 import { anySignal } from '../../../clock/deadline.ts';
-import { keepLooking } from '../../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../../clock/keep-looking.ts';
 import type { CallOptions, LeaseId } from '../../../etcd/client/endpoint.ts';
 import { keepAlive } from '../../../etcd/client/keep-alive.ts';
 import { keyPages } from '../../../etcd/client/key-pages.ts';
@@ -48,7 +48,7 @@ export async function copyKeys(
   const bounds = { signal: until, timeoutMs: callTimeoutMs };
   const copying = { ...request, bounds, dueMs: new Map<LeaseId, number>() };
   try {
-    const renewing = keepLooking(() => renewDue(copying), systemClock, until);
+    const renewing = pollUntilAborted(() => renewDue(copying), systemClock, until);
     return await Promise.race([copyAll(copying), renewing]);
   } finally {
     end.abort();

@@ -1,5 +1,5 @@
 import { systemClock } from '../../../clock/clock.ts';
-import { keepLooking } from '../../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../../clock/keep-looking.ts';
 import type { Connection, Rpc } from '../../../etcd/client/connection.ts';
 import { EtcdFault } from '../../../etcd/client/etcd-fault.ts';
 import { keepAlive } from '../../../etcd/client/keep-alive.ts';
@@ -37,7 +37,7 @@ export class LeaseRenewer {
       await this.#renewDue(systemClock.nowMs()).catch(() => undefined);
       return checkEveryMs;
     };
-    keepLooking(look, systemClock, this.#stopping.signal).catch(() => undefined);
+    pollUntilAborted(look, systemClock, this.#stopping.signal).catch(() => undefined);
   }
 
   async grantIfMissing({ id, seconds }: Lease): Promise<void> {

@@ -1,13 +1,13 @@
 import { rm } from 'node:fs/promises';
 import type { LiveHash } from '../../../../machines/backup/chain.ts';
-import type { ProofRecord } from '../../../../machines/backup/snapshot-record.ts';
+import type { RestoreTestRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { type HashKv, restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
 import { makeScratchFolder } from './scratch-folder.ts';
 import { isCorruptSnapshot } from './tool-failure.ts';
 
-export interface ProofRequest {
+export interface RestoreTestRequest {
   /** The snapshot's content, unpacked and decrypted. */
   readonly file: string;
   /** True if the file ends with etcd's 32-byte SHA-256. */
@@ -22,7 +22,7 @@ export interface ProofRequest {
 }
 
 export interface Proof {
-  readonly outcome: ProofRecord['outcome'];
+  readonly outcome: RestoreTestRecord['outcome'];
   /** Describes what was compared, or what was wrong. */
   readonly sentence: string;
   readonly keys: number | null;
@@ -40,7 +40,7 @@ type Finding = Omit<Proof, 'tookMs'>;
  * the record, and cleans up. Rejects only if the test could not run, which says nothing about the
  * snapshot: `E2D_RESTORE_FAILED`, `E2D_SNAPSHOT_NEWER`, an `EtcdFault` or the signal's reason.
  */
-export async function proveSnapshot(request: ProofRequest): Promise<Proof> {
+export async function proveSnapshot(request: RestoreTestRequest): Promise<Proof> {
   const { workDir, signal, clock } = request;
   signal.throwIfAborted();
   const begunMs = clock.nowMs();
@@ -58,7 +58,11 @@ export async function proveSnapshot(request: ProofRequest): Promise<Proof> {
   return { ...finding, tookMs: clock.nowMs() - begunMs };
 }
 
-async function proveIn(folder: string, request: ProofRequest, begunMs: number): Promise<Finding> {
+async function proveIn(
+  folder: string,
+  request: RestoreTestRequest,
+  begunMs: number,
+): Promise<Finding> {
   const { file, binaries, signal, clock } = request;
   const integrity = request.hasTrailer ? 'trailer' : 'pages';
   await restoreScratch({ binaries, folder, file, integrity, signal });
@@ -73,7 +77,7 @@ async function proveIn(folder: string, request: ProofRequest, begunMs: number): 
 
 async function examine(
   etcd: ScratchEtcd,
-  request: ProofRequest,
+  request: RestoreTestRequest,
 ): Promise<Omit<Finding, 'servingMs'>> {
   const { revision } = etcd;
   const compared = await compare(etcd, request);
@@ -86,7 +90,7 @@ async function examine(
 /** `sentence` is the last clause of the message about the snapshot. */
 type Comparison = Pick<Proof, 'outcome' | 'sentence'>;
 
-async function compare(etcd: ScratchEtcd, request: ProofRequest): Promise<Comparison> {
+async function compare(etcd: ScratchEtcd, request: RestoreTestRequest): Promise<Comparison> {
   const { hashKv: recorded, binaries } = request;
   if (recorded === null) return { outcome: 'proven', sentence: 'no hash was recorded to compare' };
   const { revision, hash, compactRevision, etcdVersion } = recorded;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { DataOwner } from '../../../../machines/disk-facts.ts';
 import { E2dError, textOf } from '../../../errors/e2d-error.ts';
-import { surveyDataDir } from '../../../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../../etcd/data-dir/own-data.ts';
 import { readOwner } from '../../../etcd/data-dir/wal-owner.ts';
 
 /**
@@ -10,17 +10,18 @@ import { readOwner } from '../../../etcd/data-dir/wal-owner.ts';
  * the same initial cluster and token. Throws `E2D_RESTORE_FAILED` if the check fails.
  */
 export async function readRestored(dataDir: string): Promise<DataOwner> {
-  const { data } = await surveyDataDir(dataDir);
-  if (data.kind === 'unreadable') throw notWhole(dataDir, data.problem);
-  if (data.kind !== 'readable') throw notWhole(dataDir, 'it holds no data of a member');
+  const { data } = await inspectDataDir(dataDir);
+  if (data.kind === 'unreadable') throw invalidRestoredDirError(dataDir, data.problem);
+  if (data.kind !== 'readable')
+    throw invalidRestoredDirError(dataDir, 'it holds no data of a member');
   try {
     return await readOwner(join(dataDir, 'member', 'wal'));
   } catch (cause) {
-    throw notWhole(dataDir, textOf(cause), cause);
+    throw invalidRestoredDirError(dataDir, textOf(cause), cause);
   }
 }
 
-function notWhole(dataDir: string, problem: string, cause?: unknown): E2dError {
+function invalidRestoredDirError(dataDir: string, problem: string, cause?: unknown): E2dError {
   return new E2dError(`${dataDir} is not a restored data dir: ${problem}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy: 'Restore the snapshot again.',

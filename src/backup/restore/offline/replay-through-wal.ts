@@ -5,7 +5,7 @@ import { readDatabaseAlarms } from '../../../etcd/data-dir/database-alarms.ts';
 import { type DatabaseEnd, readDatabaseEnd } from '../../../etcd/data-dir/database-end.ts';
 import { readLastWrite } from '../../../etcd/data-dir/database-keys.ts';
 import { readDatabaseLeases } from '../../../etcd/data-dir/database-leases.ts';
-import { appendRequests, renewLog } from './append-requests.ts';
+import { appendRequests, truncateWal } from './append-requests.ts';
 import { mismatchAt, replayFailed } from './change-feed.ts';
 import { mismatchKey } from './change-transaction.ts';
 import {
@@ -59,7 +59,7 @@ export async function replayThroughWal(replay: Replay): Promise<void> {
     const index = await appendRequests(join(dataDir, 'member', 'wal'), portionOf(first, replay));
     if (feed.revision > from) await applyWal({ from, index, dataDir }, replay);
     if (feed.isDone || feed.hasPutBack) break;
-    await renewLog(join(dataDir, 'member'), (await readDatabaseEnd(database)).index);
+    await truncateWal(join(dataDir, 'member'), (await readDatabaseEnd(database)).index);
   }
   await rename(database, file);
 }

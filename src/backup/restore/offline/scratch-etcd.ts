@@ -6,7 +6,7 @@ import { textOf } from '../../../errors/e2d-error.ts';
 import { Connection } from '../../../etcd/client/connection.ts';
 import { integerFromWire, statusFromWire } from '../../../etcd/client/decode.ts';
 import type { StatusAnswer } from '../../../etcd/client/endpoint.ts';
-import { isForUsers, toEtcdFault } from '../../../etcd/client/etcd-fault.ts';
+import { isEtcdAuthError, toEtcdFault } from '../../../etcd/client/etcd-fault.ts';
 import { readHashKv } from '../../../etcd/client/hash-kv.ts';
 import { failed, type ScratchOptions, ScratchProcess, sockets } from './scratch-process.ts';
 import { ScratchUser } from './scratch-user.ts';
@@ -169,7 +169,7 @@ async function serving(
     try {
       return await connection.quorum(
         async ({ kv, maintenance }, bounds) => {
-          await unlessForUsers(kv.range({ key: Buffer.from([0]), keys_only: true }, bounds));
+          await nullIfAuthRequired(kv.range({ key: Buffer.from([0]), keys_only: true }, bounds));
           return statusFromWire(await maintenance.status(bounds));
         },
         { signal, timeoutMs: 2_000 },
@@ -242,7 +242,7 @@ function readsOf(running: ScratchProcess, { url, user, connection, options, revi
       const all = { key: Buffer.from([0]), range_end: Buffer.from([0]) };
       const range = { ...all, revision, count_only: true, serializable: true };
       const answer = connection.local(async ({ kv }, options) => {
-        const found = await unlessForUsers(kv.range(range, options));
+        const found = await nullIfAuthRequired(kv.range(range, options));
         return found === null ? null : integerFromWire(found.count);
       }, bounds);
       return read(answer);
@@ -251,11 +251,11 @@ function readsOf(running: ScratchProcess, { url, user, connection, options, revi
 }
 
 /** Returns the response, or null if etcd requires authentication, which is not an error. */
-async function unlessForUsers<T>(answer: Promise<T>): Promise<T | null> {
+async function nullIfAuthRequired<T>(answer: Promise<T>): Promise<T | null> {
   try {
     return await answer;
   } catch (problem) {
-    if (isForUsers(toEtcdFault(problem))) return null;
+    if (isEtcdAuthError(toEtcdFault(problem))) return null;
     throw problem;
   }
 }

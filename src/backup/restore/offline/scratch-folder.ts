@@ -33,7 +33,7 @@ export async function makeScratchFolder(parentDir: string): Promise<string> {
 }
 
 /** Records which process runs in a scratch directory. */
-export async function nameScratchProcess(folder: string, pid: number): Promise<void> {
+export async function recordScratchProcess(folder: string, pid: number): Promise<void> {
   const identity = await identifyProcess(pid);
   if (identity === null) return;
   await writeFile(join(folder, identityFile), JSON.stringify(identity), { mode: 0o600 });
@@ -49,7 +49,7 @@ export async function removeStaleScratch(parentDir: string): Promise<readonly st
     const owner = ownerOf(name);
     if (owner === null || (await isSameProcessAlive(owner))) continue;
     const folder = join(parentDir, name);
-    const left = await leftProcess(folder);
+    const left = await leftoverScratchProcess(folder);
     if (left !== null) await end(left);
     await rm(folder, { recursive: true, force: true });
     removed.push(name);
@@ -63,7 +63,7 @@ function ownerOf(name: string): ProcessIdentity | null {
   return { pid: Number(pid), startTime, bootId };
 }
 
-async function leftProcess(folder: string): Promise<ProcessIdentity | null> {
+async function leftoverScratchProcess(folder: string): Promise<ProcessIdentity | null> {
   try {
     return identitySchema.parse(JSON.parse(await readSmallFile(join(folder, identityFile))));
   } catch {

@@ -8,8 +8,8 @@ import { etcdEnvironment } from '../../../etcd/flags/etcd-environment.ts';
 import { classifyExit } from '../../../etcd/process/classify-exit.ts';
 import type { RawExit } from '../../../etcd/process/running-etcd.ts';
 import { keepTail } from './run-tool.ts';
-import { nameScratchProcess } from './scratch-folder.ts';
-import { isTroubleOfMachine } from './tool-failure.ts';
+import { recordScratchProcess } from './scratch-folder.ts';
+import { isMachineFailure } from './tool-failure.ts';
 
 export interface ScratchOptions {
   readonly binaries: EtcdBinaries;
@@ -111,7 +111,7 @@ export class ScratchProcess {
   async started(): Promise<void> {
     if (this.#child.pid === undefined) return;
     this.#guard = guardOf(this.#child.pid);
-    await nameScratchProcess(this.#options.folder, this.#child.pid);
+    await recordScratchProcess(this.#options.folder, this.#child.pid);
   }
 
   /**
@@ -188,7 +188,7 @@ function endOf(exit: RawExit, told: Error | string): E2dError {
     });
   }
   const ofData = kind === 'corrupt-data' || kind === 'crashed';
-  if (!ofData || isTroubleOfMachine({ signal: exit.signal, text: evidence ?? '' })) {
+  if (!ofData || isMachineFailure({ signal: exit.signal, text: evidence ?? '' })) {
     return failed(text);
   }
   return new E2dError(text, { code: 'E2D_SNAPSHOT_CORRUPT', remedy: 'Use another snapshot.' });

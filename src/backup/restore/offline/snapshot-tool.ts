@@ -8,7 +8,7 @@ import { readBoltFile } from '../../../etcd/data-dir/bolt-file.ts';
 import { etcdEnvironment } from '../../../etcd/flags/etcd-environment.ts';
 import { runTool, type ToolEnd } from './run-tool.ts';
 import { syncTree } from './sync-tree.ts';
-import { corruptSnapshot, toolFailure, toolSentence } from './tool-failure.ts';
+import { corruptSnapshot, toolFailure, toolFailureReason } from './tool-failure.ts';
 
 export interface SnapshotStatus {
   readonly revision: number;
@@ -221,7 +221,7 @@ function restoreFailed(folder: string, cause: unknown): E2dError {
 }
 
 function withoutHelp(program: string, end: ToolEnd): E2dError {
-  return new E2dError(`${program} did not tell its options: ${toolSentence(end)}.`, {
+  return new E2dError(`${program} did not tell its options: ${toolFailureReason(end)}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy: 'Remove the cause on this machine and try again.',
   });

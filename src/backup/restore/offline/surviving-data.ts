@@ -37,7 +37,7 @@ export async function collectSurvivingData(request: SurvivingDataRequest): Promi
   const folder = await makeScratchFolder(workDir);
   try {
     const copy = join(folder, 'db');
-    const unapplied = await copyAtRest(request, copy);
+    const unapplied = await copyWhenUnchanged(request, copy);
     if (unapplied.length === 0) return await rename(copy, file);
     if (!(await canWriteWal(binaries, signal))) throw untestedWal(request, unapplied.length);
     const restoring = { binaries, folder, file: copy, integrity: 'pages', signal } as const;
@@ -72,7 +72,7 @@ function untestedWal({ member, binaries }: SurvivingDataRequest, entries: number
 /**
  * Copies the database and reads the later WAL entries, retrying until neither changes meanwhile.
  */
-async function copyAtRest(
+async function copyWhenUnchanged(
   { member, signal }: SurvivingDataRequest,
   copy: string,
 ): Promise<readonly LoggedRequest[]> {

@@ -6,13 +6,13 @@ import type { ToolEnd } from './run-tool.ts';
  * Matches errors about exhausted resources or missing permissions. They say nothing about the
  * snapshot. Treating them as damage would make a restore skip the newest snapshot for an older one.
  */
-const ofThisMachine =
+const machineFailurePattern =
   /no space left|disk quota|permission denied|operation not permitted|read-only file system|cannot allocate memory|out of memory|too many open files|input\/output error|no such file or directory|unknown flag|resource temporarily unavailable|failed to create new OS thread/i;
 
 const sentenceLengthMax = 200;
 
 /** Returns the reason that the tool gives for its failure, in one line. */
-export function toolSentence({ code, signal, stderr }: Omit<ToolEnd, 'stdout'>): string {
+export function toolFailureReason({ code, signal, stderr }: Omit<ToolEnd, 'stdout'>): string {
   const lines = stderr.split('\n').map((line) => line.trim());
   if (lines.some((line) => /expected sha256 \[/.test(line))) {
     return 'the SHA-256 of its content is not the one at its end';
@@ -27,11 +27,11 @@ export function toolSentence({ code, signal, stderr }: Omit<ToolEnd, 'stdout'>):
 }
 
 /** Checks whether a process failed because of the machine, rather than its input. */
-export function isTroubleOfMachine(end: {
+export function isMachineFailure(end: {
   readonly signal: string | null;
   readonly text: string;
 }): boolean {
-  return end.signal !== null || ofThisMachine.test(end.text);
+  return end.signal !== null || machineFailurePattern.test(end.text);
 }
 
 /**
@@ -39,8 +39,8 @@ export function isTroubleOfMachine(end: {
  * `E2D_RESTORE_FAILED`.
  */
 export function toolFailure(program: string, file: string, end: ToolEnd): E2dError {
-  const [tool, said] = [basename(program), toolSentence(end)];
-  if (isTroubleOfMachine({ signal: end.signal, text: end.stderr })) {
+  const [tool, said] = [basename(program), toolFailureReason(end)];
+  if (isMachineFailure({ signal: end.signal, text: end.stderr })) {
     return new E2dError(`${tool} failed on ${file}: ${said}.`, {
       code: 'E2D_RESTORE_FAILED',
       remedy: 'Remove the cause on this machine and try again.',

@@ -3,7 +3,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { askHere } from '../../../../src/cli/client/ask-reports.ts';
+import { askLocalStatus } from '../../../../src/cli/client/ask-reports.ts';
 import { askNode } from '../../../../src/cli/client/control-client.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
@@ -85,7 +85,7 @@ test('a node that answers slowly is not mistaken for a missing one', async () =>
     clock: systemClock,
   });
   await node((socket) => setTimeout(() => socket.end(`${JSON.stringify({ result })}\n`), 1_100));
-  expect(await askHere(folder)).toMatchObject({ node: { pid: 1 } });
+  expect(await askLocalStatus(folder)).toMatchObject({ node: { pid: 1 } });
 });
 
 test('reports a missing socket', async () => {

@@ -12,7 +12,7 @@ import {
 } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
 import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import { snapshotTool } from '../../../../src/backup/restore/offline/snapshot-tool.ts';
-import { refuseWrittenOn } from '../../../../src/backup/restore/version-copy.ts';
+import { refuseWritesAfterCopy } from '../../../../src/backup/restore/version-copy.ts';
 import { locateEtcd } from '../../../../src/etcd/binaries/locate.ts';
 import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
@@ -139,7 +139,7 @@ test('S2: data that has a later write than the copy is not replaced by it', asyn
     members: [],
     snapshot: { id: 's1', sha256: '', revision: 1, copy: { etcdVersion: '3.4.23', ofRevision } },
   });
-  await refuseWrittenOn(planOf(revision), dataDir);
-  const refused = refuseWrittenOn(planOf(revision - 1), dataDir);
+  await refuseWritesAfterCopy(planOf(revision), dataDir);
+  const refused = refuseWritesAfterCopy(planOf(revision - 1), dataDir);
   await expect(refused).rejects.toMatchObject({ code: 'E2D_DATA_AT_STAKE' });
 });

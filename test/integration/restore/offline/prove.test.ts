@@ -2,8 +2,8 @@ import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
-  type ProofRequest,
   proveSnapshot,
+  type RestoreTestRequest,
 } from '../../../../src/backup/restore/offline/prove-snapshot.ts';
 import { compareVersions } from '../../../../src/etcd/binaries/etcd-version.ts';
 import { processesIn } from '../../../../src/playground/processes.ts';
@@ -29,7 +29,7 @@ afterAll(() => snapshot.clear());
 
 const recorded = () => ({ ...snapshot.hashKv, etcdVersion: binaries.version });
 
-async function request(over: Partial<ProofRequest> = {}): Promise<ProofRequest> {
+async function request(over: Partial<RestoreTestRequest> = {}): Promise<RestoreTestRequest> {
   workDirs += 1;
   // This path is longer than a socket path may be.
   const workDir = join(snapshot.dir, `work-${workDirs}`, 'deep'.repeat(20), 'deeper'.repeat(10));
@@ -38,7 +38,7 @@ async function request(over: Partial<ProofRequest> = {}): Promise<ProofRequest> 
   return { file, hasTrailer: true, hashKv, binaries, workDir, signal: never, clock, ...over };
 }
 
-async function expectNothingLeft({ workDir }: ProofRequest): Promise<void> {
+async function expectNothingLeft({ workDir }: RestoreTestRequest): Promise<void> {
   expect(await readdir(workDir)).toEqual([]);
   expect(processesIn(workDir, 'etcd')).toEqual([]);
 }

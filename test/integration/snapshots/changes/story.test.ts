@@ -5,14 +5,14 @@ import { listChain } from '../../../../src/backup/chain/stored-chain.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
-import { type FileShelf, fileShelf } from '../../../support/shelf.ts';
+import { type FileTestStore, fileTestStore } from '../../../support/shelf.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { patientEndpoint } from './patient-endpoint.ts';
 
 const { signal } = new AbortController();
 
 /** Returns all revisions in the change logs of all snapshots in a backup store. */
-async function revisionsIn({ folder, shelf }: FileShelf): Promise<Map<number, StoredRevision>> {
+async function revisionsIn({ folder, shelf }: FileTestStore): Promise<Map<number, StoredRevision>> {
   const { objects } = openFileStore(folder);
   const found = new Map<number, StoredRevision>();
   for (const record of await shelf.snapshots()) {
@@ -23,7 +23,7 @@ async function revisionsIn({ folder, shelf }: FileShelf): Promise<Map<number, St
 }
 
 test('S6: every write is backed up although the leader is killed', async () => {
-  const kept = fileShelf(['--backup-delay', '1s']);
+  const kept = fileTestStore(['--backup-delay', '1s']);
   onTestFinished(kept.remove);
   const cluster = new TestCluster({ size: 3, flags: kept.shelf.flags });
   onTestFinished(() => cluster.destroy());
@@ -70,7 +70,11 @@ test('S6: every write is backed up although the leader is killed', async () => {
 });
 
 /** Waits until the change logs in the store have every revision from `from` to `to`. */
-function hasEvery(kept: FileShelf, [from, to]: readonly [number, number], cluster: TestCluster) {
+function hasEvery(
+  kept: FileTestStore,
+  [from, to]: readonly [number, number],
+  cluster: TestCluster,
+) {
   const missing = async () => {
     const stored = await revisionsIn(kept);
     return Array.from({ length: to - from + 1 }, (_, at) => from + at).filter(
@@ -86,7 +90,7 @@ function hasEvery(kept: FileShelf, [from, to]: readonly [number, number], cluste
 
 /** Starts a cluster whose snapshot interval is too long for a second periodic snapshot. */
 async function started(size: number) {
-  const kept = fileShelf();
+  const kept = fileTestStore();
   onTestFinished(kept.remove);
   const flags = [...kept.shelf.access, '--backup-delay', '1s', '--snapshot-interval', '1h'];
   const cluster = new TestCluster({ size, flags });

@@ -2,12 +2,17 @@ import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.t
 import { makeSnapshotId, utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type {
-  ProofRecord,
+  RestoreTestRecord,
   RetentionPolicy,
   SnapshotRecord,
 } from '../../../../machines/backup/snapshot-record.ts';
 import { renderBackupMeta } from '../../../../src/backup/catalogue/backup-meta.ts';
-import { begunKey, dataKey, metaKey, recordKey } from '../../../../src/backup/catalogue/layout.ts';
+import {
+  dataKey,
+  metaKey,
+  recordKey,
+  uploadMarkerKey,
+} from '../../../../src/backup/catalogue/layout.ts';
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
@@ -56,7 +61,7 @@ export function buildRecord(given: RecordGiven = {}): SnapshotRecord {
 }
 
 export interface EntryGiven extends RecordGiven {
-  readonly proof?: ProofRecord;
+  readonly proof?: RestoreTestRecord;
   readonly storedBytes?: number;
 }
 
@@ -72,7 +77,7 @@ export function buildEntry({ proof, storedBytes, ...given }: EntryGiven = {}): E
   };
 }
 
-export function buildProof(outcome: ProofRecord['outcome']): ProofRecord {
+export function buildProof(outcome: RestoreTestRecord['outcome']): RestoreTestRecord {
   return {
     version: 1,
     provenAt: '2026-11-21T10:10:00Z',
@@ -106,7 +111,7 @@ export function objectsOf(record: SnapshotRecord): Record<string, string> {
   const takenAtSeconds = Date.parse(takenAt) / 1000;
   const clusterSpec = { memberCount: record.requiredSize, etcdVersion };
   return {
-    [begunKey(id)]: JSON.stringify({ lineage, begunAt: takenAt }),
+    [uploadMarkerKey(id)]: JSON.stringify({ lineage, begunAt: takenAt }),
     [dataKey(id)]: 'x'.repeat(stored.sizeBytes),
     [recordKey(id)]: JSON.stringify(record),
     [metaKey(id)]: renderBackupMeta({ etcdVersion, takenAtSeconds, clusterSpec }),

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import {
-  begunKey,
   dataKey,
   META_FILE,
   metaKey,
   proofKey,
   RECORD_FILE,
   recordKey,
+  uploadMarkerKey,
 } from '../../../../src/backup/catalogue/layout.ts';
 import {
   type PruneRequest,
@@ -108,7 +108,7 @@ describe('pruning', () => {
     const store = fill(newest, oldest);
     await prune(store);
     const removals = store.calls.filter((call) => call.startsWith('remove '));
-    const inOrder = [metaKey, recordKey, dataKey, begunKey].map((key) => key(oldest.id));
+    const inOrder = [metaKey, recordKey, dataKey, uploadMarkerKey].map((key) => key(oldest.id));
     expect(removals).toEqual(inOrder.map((key) => `remove ${key}`));
   });
 
@@ -159,7 +159,7 @@ describe('pruning', () => {
     expect(failed.map(({ id }) => id)).toEqual([oldest.id]);
     expect(failed[0]?.reason).toContain('E2D_STORE_DENIED');
     expect(store.text(metaKey(oldest.id))).toBeUndefined();
-    expect(store.text(begunKey(oldest.id))).toBeDefined();
+    expect(store.text(uploadMarkerKey(oldest.id))).toBeDefined();
   });
 
   test('stops when the backup store is unreachable', async () => {
@@ -235,7 +235,7 @@ describe('an unfinished upload', () => {
 
   test('is kept when its lineage is unknown', async () => {
     const store = cutOff(old, fill(newest, ...since));
-    store.put(begunKey(old.id), '{}');
+    store.put(uploadMarkerKey(old.id), '{}');
     expect((await prune(store, { policy })).removed).toEqual([]);
   });
 

@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { candidatesFor } from '../../../../machines/backup/candidates.ts';
 import { nameOfSegment } from '../../../../machines/backup/chain.ts';
 import {
-  begunKey,
   dataKey,
   metaKey,
   proofKey,
   recordKey,
+  uploadMarkerKey,
 } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
@@ -157,7 +157,7 @@ describe('a listing', () => {
     await store.remove(recordKey(id), { signal });
     const { entries, problems, unfinished } = await listingOf(store);
     expect([...entries, ...problems]).toEqual([]);
-    expect(unfinished).toMatchObject([{ id, begun: { key: begunKey(id) } }]);
+    expect(unfinished).toMatchObject([{ id, begun: { key: uploadMarkerKey(id) } }]);
   });
 
   test('ignores nested objects and objects without a proper directory name', async () => {
@@ -258,21 +258,26 @@ describe('an unusable snapshot is skipped with a message', () => {
   test.each([
     ['whole', false],
     ['cut short, as while it is copied', true],
-  ])('S1: if it was the newest one seen and is now incomplete (here: %s)', async (_, isMissed) => {
-    const newest = buildRecord({ takenAtMs: NOW_MS, revision: 900 });
-    const older = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
-    const data = isMissed ? { [dataKey(newest.id)]: 'x' } : {};
-    const store = new MemoryStore({ ...objectsOf(older), ...objectsOf(newest), ...data });
-    const seen = {
-      isOwn: true,
-      lineage: newest.lineage,
-      isBroken: false,
-      problem: 'It is missed.',
-    };
-    const remembered = { ...seen, id: newest.id };
-    const { unknown } = await new Catalogue(store.open(), async () => remembered).list({ signal });
-    expect(unknown).toEqual(isMissed ? [remembered] : []);
-  });
+  ])(
+    'S1: if it was the newest one seen and is now incomplete (here: %s)',
+    async (_, isKnownSnapshotMissing) => {
+      const newest = buildRecord({ takenAtMs: NOW_MS, revision: 900 });
+      const older = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
+      const data = isKnownSnapshotMissing ? { [dataKey(newest.id)]: 'x' } : {};
+      const store = new MemoryStore({ ...objectsOf(older), ...objectsOf(newest), ...data });
+      const seen = {
+        isOwn: true,
+        lineage: newest.lineage,
+        isBroken: false,
+        problem: 'It is missed.',
+      };
+      const remembered = { ...seen, id: newest.id };
+      const { unknown } = await new Catalogue(store.open(), async () => remembered).list({
+        signal,
+      });
+      expect(unknown).toEqual(isKnownSnapshotMissing ? [remembered] : []);
+    },
+  );
 
   test('when it is removed while it is read', async () => {
     const store = new MemoryStore(objectsOf(record));

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { makeSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
 import { metaKey } from '../../../../src/backup/catalogue/layout.ts';
-import { SeenObjects } from '../../../../src/backup/catalogue/seen-objects.ts';
+import { CachedObjectListing } from '../../../../src/backup/catalogue/seen-objects.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 
 const bounds = { signal: new AbortController().signal };
@@ -13,7 +13,7 @@ async function seen(count: number) {
   const store = new MemoryStore({ 'e2d.store.json': '{}' });
   for (let minute = 0; minute < count; minute += 1) store.put(metaKey(idOf(minute)), '{}');
   const clock = { now: 0, nowMs: () => clock.now };
-  const objects = new SeenObjects(store, clock);
+  const objects = new CachedObjectListing(store, clock);
   await objects.listAll(bounds);
   const list = vi.spyOn(store, 'list');
   const sizes = async () =>

@@ -1,5 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { SnapshotProof, TakenSnapshot } from '../../../../machines/backup/snapshot-facts.ts';
+import type {
+  SnapshotRestoreTest,
+  TakenSnapshot,
+} from '../../../../machines/backup/snapshot-facts.ts';
 import {
   snapshotReport,
   snapshotWarnings,
@@ -24,7 +27,7 @@ const taken: TakenSnapshot = {
   storedBytes: 2_048,
   atMs: 1_000,
 };
-const proof: SnapshotProof = {
+const proof: SnapshotRestoreTest = {
   snapshotId: 's-800',
   outcome: 'proven',
   sentence: 'all 12 keys are there.',
@@ -35,7 +38,7 @@ const pruned = { atMs: 2_000, kept: 7, removed: 2, refusal: null };
 
 /** A leader that is about to take its first snapshot. */
 const taking = () => settledVoter(withStore).elapse('snapshotPause');
-const withProof = (changes: Partial<SnapshotProof> = {}) =>
+const withProof = (changes: Partial<SnapshotRestoreTest> = {}) =>
   taking()
     .elapse('proofPause')
     .done('readProofs', { latest: { ...proof, ...changes }, ageMs: 1, newestId: 's-900' });

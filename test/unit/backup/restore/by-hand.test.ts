@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { restoringByHand } from '../../../../src/backup/restore/by-hand.ts';
+import { withManualRestore } from '../../../../src/backup/restore/by-hand.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdBinaries } from '../../../../src/etcd/binaries/etcd-binaries.ts';
 import { writeIdentity } from '../../../../src/etcd/data-dir/identity-file.ts';
@@ -37,7 +37,7 @@ test('S4: a declined restore keeps the staged data of an earlier one', async () 
   await writeIdentity(stateDir, identity('a', { plan: { stage: 'launched', plan } }));
   const staging = join(dataDir, 'restoring');
   await mkdir(join(staging, plan.id, 'member'), { recursive: true });
-  const declined = restoringByHand(parts, async () => {
+  const declined = withManualRestore(parts, async () => {
     await writeFile(join(staging, 'fetched'), 'a snapshot');
     throw new Error('no');
   });

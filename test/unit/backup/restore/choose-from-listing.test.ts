@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { BrokenChain } from '../../../../src/backup/chain/broken-chain.ts';
-import { chooseFromListing, findFit } from '../../../../src/backup/restore/choose-from-listing.ts';
+import {
+  chooseFromListing,
+  findUsableSnapshot,
+} from '../../../../src/backup/restore/choose-from-listing.ts';
 import { RepeatedFailure } from '../../../../src/backup/restore/repeated-failure.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { BuiltBackup } from '../../../support/built-backup.ts';
@@ -34,8 +37,8 @@ test('chooses the newest intact snapshot and reports the skipped ones', async ()
   const { choice, passedOver } = await chooseFromListing(null, store([newer.id]));
   expect(choice.id).toBe(older.id);
   expect(passedOver).toEqual([`Snapshot ${newer.id} is passed over: It is damaged.`]);
-  expect(await findFit(store([newer.id]))).toBe(older.id);
-  expect(await findFit(store([newer.id, older.id]))).toBeNull();
+  expect(await findUsableSnapshot(store([newer.id]))).toBe(older.id);
+  expect(await findUsableSnapshot(store([newer.id, older.id]))).toBeNull();
 });
 
 test('S4: does not skip a newer snapshot on the evidence of only one of several nodes', async () => {

@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import {
-  matesAmong,
-  matesLeftOut,
   membersOf,
+  peersIfMember,
+  peersLeftOut,
 } from '../../../../src/backup/restore/living-mates.ts';
 import { load } from '../../config/machine.ts';
 
@@ -16,25 +16,25 @@ const members = ['1', '2'].map((at) => ({
 const at = async (host: string) => ({ config: await load({ flags: { host } }), identity: null });
 
 test('finds the peers of a member by its address, even if etcd stored no client URLs', async () => {
-  expect(matesAmong(members, await at('10.0.0.1'))).toMatchObject([
+  expect(peersIfMember(members, await at('10.0.0.1'))).toMatchObject([
     { id: 'm1', clientUrls: ['http://10.0.0.1:2379'] },
     { id: 'm2', clientUrls: ['http://10.0.0.2:2379'] },
   ]);
   const before = { peerUrl: 'https://10.0.0.2:2380' };
   const moved = { ...(await at('10.0.0.9')), identity: before };
-  expect(matesAmong(members, moved)).toHaveLength(2);
+  expect(peersIfMember(members, moved)).toHaveLength(2);
 });
 
 test('a restore excludes the other members, unless they are restored with it (S2)', async () => {
   const here = await at('10.0.0.1');
   const own = { peerUrl: 'http://10.0.0.1:2380' };
-  expect(matesLeftOut(members, [own], here)).toEqual(['n2 at http://10.0.0.2:2380']);
-  expect(matesLeftOut(members, [own, { peerUrl: 'http://10.0.0.2:2380' }], here)).toEqual([]);
-  expect(matesLeftOut(members.slice(0, 1), [own], here)).toEqual([]);
+  expect(peersLeftOut(members, [own], here)).toEqual(['n2 at http://10.0.0.2:2380']);
+  expect(peersLeftOut(members, [own, { peerUrl: 'http://10.0.0.2:2380' }], here)).toEqual([]);
+  expect(peersLeftOut(members.slice(0, 1), [own], here)).toEqual([]);
 });
 
 test('a separate machine has no peers, so a restore drill can continue', async () => {
-  expect(matesAmong(members, await at('10.0.0.9'))).toEqual([]);
+  expect(peersIfMember(members, await at('10.0.0.9'))).toEqual([]);
 });
 
 test('reads the members from a database, and none from any other file', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { handPlan, raisedByHand } from '../../../../src/backup/restore/plan-by-hand.ts';
+import { handPlan, withManualRevisionBump } from '../../../../src/backup/restore/plan-by-hand.ts';
 import { buildEntry } from '../catalogue/build-entries.ts';
 
 const members = [
@@ -34,7 +34,10 @@ test('the replaced lineage does not affect the plan id, because other nodes may 
 test('S5: revisions are raised above those of the store, and of a node restored alone', () => {
   const raised = (of: typeof members, ownRevision: number | null, ...lineages: string[]) => {
     const entries = lineages.map((lineage) => buildEntry({ lineage, revision: 1_000_000_084 }));
-    return raisedByHand({ token: 'token', members: of, snapshot }, { ownRevision, entries }).jumps;
+    return withManualRevisionBump(
+      { token: 'token', members: of, snapshot },
+      { ownRevision, entries },
+    ).jumps;
   };
   expect(raised(members.slice(1), 1_000_000_084)).toBe(2);
   expect(raised(members, null, 'elm')).toBe(2);

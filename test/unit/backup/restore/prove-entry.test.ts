@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
-import { proveEntry } from '../../../../src/backup/restore/prove-entry.ts';
+import { restoreTestEntry } from '../../../../src/backup/restore/prove-entry.ts';
 import type { OpenSnapshots } from '../../../../src/backup/snapshots/open-snapshots.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
@@ -33,7 +33,7 @@ async function proofOf(contentBytes: number, etcdVersion = binaries.version) {
   };
   const content = { sizeBytes: contentBytes, sha256: 'b'.repeat(64) };
   const { signal } = new AbortController();
-  const proof = proveEntry(buildEntry({ content, etcdVersion }), {
+  const proof = restoreTestEntry(buildEntry({ content, etcdVersion }), {
     snapshots,
     workDir,
     clock: systemClock,

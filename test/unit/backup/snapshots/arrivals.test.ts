@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { Arrivals, type Look } from '../../../../src/backup/snapshots/arrivals.ts';
+import { type Look, SnapshotArrivalWatch } from '../../../../src/backup/snapshots/arrivals.ts';
 
 const minute = 60_000;
 
 /** The result of each check, on a node that takes a snapshot every minute. */
 function told(looks: readonly (readonly [atMinute: number, revision: number, newest: number])[]) {
-  const arrivals = new Arrivals(minute);
+  const arrivals = new SnapshotArrivalWatch(minute);
   return looks.map(([atMinute, revision, newest]) => {
     const look: Look = {
       newest: newest === 0 ? null : { id: `s${newest}`, revision: newest },
@@ -61,6 +61,6 @@ test.each<[string, Parameters<typeof told>[0], boolean]>([
     ],
     false,
   ],
-])('detects whether a new snapshot is overdue: %s', (_, looks, isMissed) => {
-  expect(told(looks).at(-1) !== null).toBe(isMissed);
+])('detects whether a new snapshot is overdue: %s', (_, looks, isKnownSnapshotMissing) => {
+  expect(told(looks).at(-1) !== null).toBe(isKnownSnapshotMissing);
 });

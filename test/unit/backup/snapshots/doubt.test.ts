@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { corrupt, noKeyFits } from '../../../../src/backup/formats/format-errors.ts';
-import { blamingOnlySteadyFaults } from '../../../../src/backup/restore/steady-fault.ts';
+import { corrupt, snapshotKeyError } from '../../../../src/backup/formats/format-errors.ts';
+import { retryOnCorruptDownload } from '../../../../src/backup/restore/steady-fault.ts';
 import { refuseUnconfirmed } from '../../../../src/backup/snapshots/read-store.ts';
 
 const { signal } = new AbortController();
@@ -47,7 +47,7 @@ describe('a snapshot that seems to be damaged', () => {
       if (answer instanceof Error) throw answer;
       return answer;
     };
-    return { calls, result: blamingOnlySteadyFaults(fetch, { signal }) };
+    return { calls, result: retryOnCorruptDownload(fetch, { signal }) };
   }
 
   test('is fetched again, and may turn out to be intact', async () => {
@@ -65,7 +65,7 @@ describe('a snapshot that seems to be damaged', () => {
   });
 
   test('is fetched only once if a retry cannot help', async () => {
-    const { result, calls } = answering(noKeyFits('no key'), 'whole');
+    const { result, calls } = answering(snapshotKeyError('no key'), 'whole');
     await expect(result).rejects.toThrow('no key');
     expect(calls).toHaveLength(1);
   });

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
-import { ListToTake } from '../../../../src/backup/snapshots/list-to-take.ts';
+import { PreSnapshotLister } from '../../../../src/backup/snapshots/list-to-take.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 import { buildRecord, HOUR_MS, NOW_MS, objectsOf } from '../catalogue/build-entries.ts';
 
@@ -19,7 +19,7 @@ test('lists all snapshots again only if another node took the latest one', async
   };
   const catalogue = new Catalogue(store.open());
   const list = vi.spyOn(catalogue, 'list');
-  const toTake = new ListToTake();
+  const toTake = new PreSnapshotLister();
   const looks = async () => {
     list.mockClear();
     await toTake.list(catalogue, 'oak', bounds);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { livedBy } from '../../../../machines/backup/lived.ts';
+import { historiesOfLineage } from '../../../../machines/backup/lived.ts';
 import { leftAt, type Moment } from '../../../../machines/backup/moment.ts';
 import { rangesOf } from '../../../../machines/backup/planner/ranges.ts';
 import type { RestoreRequest } from '../../../../machines/backup/planner/types.ts';
@@ -280,7 +280,7 @@ test('the log and the ranges show what is stored and what is missing', async () 
   await store.log(store.snapshot(18), 23);
   await store.log(store.snapshot(30), 35);
   const backup = await store.reader();
-  const [history] = livedBy(backup.listing.entries, 'oak');
+  const [history] = historiesOfLineage(backup.listing.entries, 'oak');
   const since = async (moment: Moment) => {
     const steps: (number | string)[] = [];
     for await (const step of changesSince(moment, history, { backup, seeker })) {

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import type { OpenSnapshots } from '../../../../src/backup/snapshots/open-snapshots.ts';
-import { takeInto } from '../../../../src/backup/snapshots/take-into.ts';
+import { takeAndUploadSnapshot } from '../../../../src/backup/snapshots/take-into.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
@@ -39,7 +39,7 @@ test('detects a rollback when the cluster is behind its stored changes', async (
   const snapshots = { catalogue, config, keys: [], encryptionKey: null } as unknown;
   const told: string[] = [];
   const take = async (revision: number, abandonedId: string | null = null) => {
-    const { ordinal } = await takeInto(snapshots as OpenSnapshots, {
+    const { ordinal } = await takeAndUploadSnapshot(snapshots as OpenSnapshots, {
       lineage: 'oak',
       requiredSize: 3,
       trigger: 'interval',

@@ -1,5 +1,9 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { answerWithinMs, CallLimits, NoAnswer } from '../../../../src/backup/store/call-limits.ts';
+import {
+  answerWithinMs,
+  FileCallLimiter,
+  NoAnswer,
+} from '../../../../src/backup/store/call-limits.ts';
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
@@ -18,7 +22,7 @@ function hanging() {
 }
 
 test('a third call waits until one of the first two finishes', async () => {
-  const limits = new CallLimits();
+  const limits = new FileCallLimiter();
   const [one, two, three] = [hanging(), hanging(), hanging()];
   const made = [one, two, three].map(({ call }) => limits.make(call));
   expect(three.call).not.toHaveBeenCalled();
@@ -28,7 +32,7 @@ test('a third call waits until one of the first two finishes', async () => {
 });
 
 test('refuses new calls while one is overdue, and accepts them after it returns', async () => {
-  const limits = new CallLimits();
+  const limits = new FileCallLimiter();
   const [stuck, behind, later] = [hanging(), hanging(), hanging()];
   const late = vi.fn();
   const made = [limits.make(stuck.call, late), limits.make(stuck.call), limits.make(behind.call)];
@@ -44,7 +48,7 @@ test('refuses new calls while one is overdue, and accepts them after it returns'
 });
 
 test('runs deferred cleanup calls once the store responds again', async () => {
-  const limits = new CallLimits();
+  const limits = new FileCallLimiter();
   const [stuck, close] = [hanging(), hanging()];
   const refused = expect(limits.make(stuck.call)).rejects.toThrow(NoAnswer);
   vi.advanceTimersByTime(answerWithinMs);

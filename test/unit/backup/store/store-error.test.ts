@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { fileFault } from '../../../../src/backup/store/file-fault.ts';
+import { fileStoreError } from '../../../../src/backup/store/file-fault.ts';
 import { storeError } from '../../../../src/backup/store/store-error.ts';
 
 const fault = { place: 's3://b/p', doing: 'list "a/"' };
@@ -39,16 +39,16 @@ describe('a backup store error', () => {
     ['', 'FAILED'],
   ])('maps the system error %s to E2D_STORE_%s', (code, word) => {
     const cause = Object.assign(new Error('failed'), { code });
-    expect(fileFault(cause, fault.place, fault.doing).code).toBe(`E2D_STORE_${word}`);
+    expect(fileStoreError(cause, fault.place, fault.doing).code).toBe(`E2D_STORE_${word}`);
   });
 
   test('suggests a systemd unit setting for a read-only file system', () => {
     const cause = Object.assign(new Error('failed'), { code: 'EROFS' });
-    expect(fileFault(cause, fault.place, fault.doing).remedy).toContain('ReadWritePaths=');
+    expect(fileStoreError(cause, fault.place, fault.doing).remedy).toContain('ReadWritePaths=');
   });
 
   test('is not wrapped a second time', () => {
     const error = storeError('full', fault);
-    expect(fileFault(error, 'elsewhere', 'do it')).toBe(error);
+    expect(fileStoreError(error, 'elsewhere', 'do it')).toBe(error);
   });
 });

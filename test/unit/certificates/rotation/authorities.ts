@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { RotationPhase } from '../../../../machines/certificates/progress.ts';
 import type { Rotation, RotationReport } from '../../../../src/etcd/pki/rotation.ts';
-import { warrantFor } from '../../../../src/etcd/pki/warrant.ts';
+import { signRotation } from '../../../../src/etcd/pki/warrant.ts';
 import {
   type Authority,
   createAuthority,
@@ -50,7 +50,7 @@ export function rotationOf(
   const side = ({ certificate, fingerprint }: TestAuthority) => ({ certificate, fingerprint });
   const id = randomUUID();
   const change = { id, old: side(old), new: side(fresh) };
-  const warrant = warrantFor(change, old.key);
+  const warrant = signRotation(change, old.key);
   return { ...change, phase, warrant, beganAt: at, phaseBeganAt: at };
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nextMove, oldMayGo } from '../../../../machines/certificates/next-move.ts';
+import { mayDropOldCa, nextMove } from '../../../../machines/certificates/next-move.ts';
 import { bundleAfter } from '../../../../src/certificates/rotation/bundle.ts';
 import { readProgress } from '../../../../src/certificates/rotation/read-progress.ts';
 import { progressOf, reportedParts } from '../../../../src/certificates/rotation/reported-parts.ts';
@@ -103,7 +103,7 @@ describe('the next rotation step', () => {
       const report = reportOf(rotation, { trusted: [o, n], certificate: shown });
       const reports = new Map([['a1', report]]);
       const view = { rotation, reports, reissued: new Map(), members: [member] };
-      return oldMayGo(rotation, reportedParts(view, now));
+      return mayDropOldCa(rotation, reportedParts(view, now));
     };
     expect(mayGo('trust-both', certificate)).toBe(false);
     expect(mayGo('reissue', certificate)).toBe(false);

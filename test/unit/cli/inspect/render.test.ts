@@ -4,11 +4,11 @@ import { enteredStates } from '../../../../src/cli/inspect/blocks.ts';
 import { withCurrentIds } from '../../../../src/cli/inspect/older-report.ts';
 import { subjectNamed } from '../../../../src/cli/inspect/picture.ts';
 import { renderInspect } from '../../../../src/cli/inspect/render.ts';
-import { askingRun, suspectingRun } from '../../../support/inspect-example.ts';
+import { needsOperatorRun, suspectingRun } from '../../../support/inspect-example.ts';
 
 const warnings = ['etcd 3.4 is past its end of life'];
 const suspecting = suspectingRun().report(undefined, warnings);
-const asking = askingRun().report(undefined, warnings);
+const asking = needsOperatorRun().report(undefined, warnings);
 const plain = (columns: number) => ({ columns, colour: false });
 
 describe('the rendered chart', () => {

@@ -1,10 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { isInspectReport } from '../../../../src/cli/inspect/report-shape.ts';
-import { askingRun, InspectedRun, suspectingRun } from '../../../support/inspect-example.ts';
+import { InspectedRun, needsOperatorRun, suspectingRun } from '../../../support/inspect-example.ts';
 import { degraded } from '../status-example.ts';
 
 describe('the inspect report schema', () => {
-  const reports = [new InspectedRun(), askingRun(), suspectingRun()].map((run) => run.report());
+  const reports = [new InspectedRun(), needsOperatorRun(), suspectingRun()].map((run) =>
+    run.report(),
+  );
   test.each(reports)('accepts what a node builds, also after a JSON round trip', (report) => {
     expect(isInspectReport(JSON.parse(JSON.stringify(report)))).toBe(true);
     expect(isInspectReport({ ...report, later: 'addition' })).toBe(true);

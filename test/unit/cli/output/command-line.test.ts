@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { callWith } from '../../../../src/cli/output/command-line.ts';
+import { commandLineWith } from '../../../../src/cli/output/command-line.ts';
 import { findCommand, readCall } from '../../../../src/cli/run-cli.ts';
 
 test.each([
@@ -16,5 +16,5 @@ test.each([
   const command = findCommand(words);
   if (command === undefined) throw new Error('there is no such command');
   const call = readCall(command, words.slice(command.words.length));
-  expect(callWith('--yes --lineage new', { command, ...call })).toBe(expected);
+  expect(commandLineWith('--yes --lineage new', { command, ...call })).toBe(expected);
 });

@@ -5,12 +5,15 @@ import { rankSources } from '../../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../../machines/status-report.ts';
 import type { RestoreReceipt } from '../../../../src/backup/restore/receipt.ts';
 import {
-  leftBehindOf,
+  discardedRangeOf,
   renderApproval,
-  renderGoingBack,
+  renderRollback,
 } from '../../../../src/cli/restore/preview.ts';
 import { renderReceipt } from '../../../../src/cli/restore/receipt.ts';
-import { renderIntent, renderRemains } from '../../../../src/cli/restore/render-recovery.ts';
+import {
+  renderIntent,
+  renderRecoverySources,
+} from '../../../../src/cli/restore/render-recovery.ts';
 import { sourcesOf } from '../../../../src/cli/restore/stored-sources.ts';
 import { narrowTo } from '../../../support/narrow-terminal.ts';
 import { entry, record } from '../restore-example.ts';
@@ -39,7 +42,7 @@ function listing(...entries: readonly SnapshotEntry[]) {
 
 describe('the rollback preview', () => {
   test('shows the cluster next to the snapshot, and what will be discarded', () => {
-    const text = renderGoingBack({ report: running, position: now, entry, nowMs });
+    const text = renderRollback({ report: running, position: now, entry, nowMs });
     expect(text.split('\n').slice(0, 10)).toEqual([
       '          THE CLUSTER  SNAPSHOT 2026-11-21T07:00:00Z-000000004650-a1b2c3',
       'lineage   l-1          l-1',
@@ -62,7 +65,7 @@ describe('the rollback preview', () => {
   test('shows the current database size, or the last known size with its age', () => {
     const sizeOf = (room: StatusReport['etcd']['room']) => {
       const report = { ...running, membersAgeMs: 42_000, etcd: { ...running.etcd, room } };
-      const text = renderGoingBack({ report, position: now, entry, nowMs });
+      const text = renderRollback({ report, position: now, entry, nowMs });
       return /^size +(.*?) {2,}/m.exec(text)?.[1];
     };
     expect(sizeOf({ sizeBytes: 2 ** 20, inUseBytes: 0, quotaBytes: 2 ** 30 })).toBe('1.0 MiB');
@@ -70,13 +73,13 @@ describe('the rollback preview', () => {
   });
 
   test('omits the key count if no restore test has counted the keys', () => {
-    const text = renderGoingBack({ report: running, position: now, entry: ofOther, nowMs });
+    const text = renderRollback({ report: running, position: now, entry: ofOther, nowMs });
     expect(text).toMatch(/^size .*\nproven +never$/m);
   });
 
   test('omits the cluster column on a narrow terminal', () => {
     onTestFinished(narrowTo(60));
-    const [head] = renderGoingBack({ report: running, position: now, entry, nowMs }).split('\n');
+    const [head] = renderRollback({ report: running, position: now, entry, nowMs }).split('\n');
     expect(head).toMatch(/^ +SNAPSHOT 2026-/);
   });
 
@@ -84,9 +87,9 @@ describe('the rollback preview', () => {
     ['another lineage', ofOther],
     ['no known lineage', single],
   ])('warns about a snapshot of %s', (_, other) => {
-    const text = renderGoingBack({ report: running, position: now, entry: other, nowMs });
+    const text = renderRollback({ report: running, position: now, entry: other, nowMs });
     expect(text).toContain('EVERYTHING that the cluster holds is left behind');
-    expect(leftBehindOf({ report: running, position: now, entry: other, nowMs })).toBeNull();
+    expect(discardedRangeOf({ report: running, position: now, entry: other, nowMs })).toBeNull();
   });
 
   test.each([
@@ -94,8 +97,8 @@ describe('the rollback preview', () => {
     ['it was rolled back since', { ...now, revision: 4000 }, 'ALL that it wrote since then'],
   ])('does not claim that nothing is discarded when %s', (_, position, sentence) => {
     const parts = { report: running, position, entry, nowMs };
-    expect(renderGoingBack(parts)).toContain(sentence);
-    expect(leftBehindOf(parts)).toBeNull();
+    expect(renderRollback(parts)).toContain(sentence);
+    expect(discardedRangeOf(parts)).toBeNull();
   });
 
   test('discards nothing if nothing was written since the snapshot', () => {
@@ -103,9 +106,9 @@ describe('the rollback preview', () => {
       ...entry,
       record: { ...record, revision: 4711 },
     } as SnapshotEntry;
-    expect(leftBehindOf({ report: running, position: now, entry: same, nowMs })).toBeNull();
+    expect(discardedRangeOf({ report: running, position: now, entry: same, nowMs })).toBeNull();
     const before = { ...entry, record: { ...record, revision: 4710 } } as SnapshotEntry;
-    expect(leftBehindOf({ report: running, position: now, entry: before, nowMs })).toEqual({
+    expect(discardedRangeOf({ report: running, position: now, entry: before, nowMs })).toEqual({
       from: 4711,
       to: 4711,
     });
@@ -139,7 +142,7 @@ test('the revision in the name of a missing snapshot counts as discarded', () =>
   const missed = { id, isOwn: true, lineage: 'l-1', isBroken: false, problem: 'It is gone.' };
   const reached = revisionReached({ entries: [entry], unknown: [missed] }, 'l-1');
   const parts = { report: surveying, position: null, entry, reached, nowMs };
-  expect(leftBehindOf(parts)).toEqual({ from: 4651, to: 4700 });
+  expect(discardedRangeOf(parts)).toEqual({ from: 4651, to: 4700 });
   expect(renderApproval(parts)).toContain('known to be left behind: revisions 4651 to 4700 (50)');
   expect(revisionReached({ entries: [entry], unknown: [missed] }, 'l-2')).toBe(0);
 });
@@ -171,7 +174,7 @@ describe('the recovery sources of a cluster without quorum', () => {
   const view = { report, latest, ranked, storeProblem: null, olderSnapshots: 4, movedAside: [] };
 
   test('are listed with what each choice would lose', () => {
-    expect(renderRemains(view)).toBe(
+    expect(renderRecoverySources(view)).toBe(
       `As seen from this node, cluster cdf818194e3a8c32 of lineage l-1 is without quorum.
 What is left of it:
 
@@ -195,7 +198,9 @@ Proposed: data of m1 (this node), the most complete source that is known.
 
   test('include a second-cluster warning only if a current member is missing', () => {
     const warns = (over: Partial<StatusReport>) =>
-      renderRemains({ ...view, report: { ...running, ...over } }).includes('second cluster');
+      renderRecoverySources({ ...view, report: { ...running, ...over } }).includes(
+        'second cluster',
+      );
     const members = running.members.slice(0, 2);
     expect(warns({ members })).toBe(false);
     expect(warns({ members: [], etcd: { ...running.etcd, membersInData: members } })).toBe(false);
@@ -207,7 +212,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
 
   test('fit a narrow terminal, and still show what each choice would lose', () => {
     onTestFinished(narrowTo(85));
-    const lines = renderRemains(view).split('\n');
+    const lines = renderRecoverySources(view).split('\n');
     expect(lines[3]).toMatch(/^SOURCE +REVISION +AGE +WOULD LOSE$/);
     expect(lines[6]).toMatch(/^2026-\S+ +4650 +3h +revisions 4651 to 4711 \(61\)$/);
   });
@@ -222,7 +227,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
     const known = { clusterId: cluster.id, lineage: 'l-2', parentLineage: 'l-1' };
     const left = { ...view, latest: { lineage: 'l-2', sentence: null } };
     const of = { ...left, ranked: rankSources({ survivors: [], snapshots, ...known }) };
-    const text = renderRemains({ ...of, movedAside: ['/data/member.x.superseded'] });
+    const text = renderRecoverySources({ ...of, movedAside: ['/data/member.x.superseded'] });
     expect(text).toContain('all that lineage l-2 wrote');
     expect(text).toContain('older or newer: /data/member.x.superseded');
     const best = of.ranked.best;
@@ -231,11 +236,13 @@ Proposed: data of m1 (this node), the most complete source that is known.
   });
 
   test('explain why the backup store is missing from the list', () => {
-    expect(renderRemains({ ...view, storeProblem: 'it answers 403' })).toContain(
+    expect(renderRecoverySources({ ...view, storeProblem: 'it answers 403' })).toContain(
       'The store is not in this list: it answers 403',
     );
     const nothing = { ...ranked, best: null };
-    expect(renderRemains({ ...view, ranked: nothing })).toContain('Nothing is left that could');
+    expect(renderRecoverySources({ ...view, ranked: nothing })).toContain(
+      'Nothing is left that could',
+    );
   });
 
   test('S1: have no proposal and no claim of zero loss while a survivor may have more data', () => {
@@ -243,7 +250,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
     const left = { snapshots, clusterId: status.clusterId, lineage: 'l-1' };
     const silent = { ...m2, status: null, problem: 'no answer (deadline)' };
     const inDoubt = { ...view, ranked: rankSources({ survivors: [m1, silent], ...left }) };
-    const text = renderRemains(inDoubt);
+    const text = renderRecoverySources(inDoubt);
     expect(text).toContain('Nothing is proposed. How much data m2 has is not known.\n');
     expect(text).toContain('revisions 4651 to 4711 (61) or more\n');
     expect(text).not.toContain('nothing that is known');

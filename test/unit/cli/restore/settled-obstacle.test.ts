@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { settledObstacle } from '../../../../src/cli/restore/settled-obstacle.ts';
+import { settledRestoreBlocker } from '../../../../src/cli/restore/settled-obstacle.ts';
 import { degraded } from '../status-example.ts';
 
 const notAll = '2 of 3 nodes run: to go back, every one of them must';
@@ -14,5 +14,5 @@ test.each([
   const ask = vi.fn<() => Promise<string | null>>();
   ask.mockResolvedValueOnce(first).mockResolvedValue(null);
   const options = { tell: vi.fn(), signal: new AbortController().signal };
-  expect(await settledObstacle(ask, report, options)).toBe(expected);
+  expect(await settledRestoreBlocker(ask, report, options)).toBe(expected);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeEffects } from '../../../../machines/effects.ts';
-import type { Peer, RestoreOrder } from '../../../../machines/facts.ts';
+import type { OperatorRestoreRequest, Peer } from '../../../../machines/facts.ts';
 import { charts } from '../../../../machines/index.ts';
 import type { InspectReport } from '../../../../machines/inspect-report.ts';
 import { steps } from '../../../../src/backup/reports/restore-steps.ts';
@@ -36,13 +36,13 @@ const running = () =>
     .done('launchEtcd', { pid: 7 })
     .send(probed());
 
-function watchOf(run: InspectedRun, kind: RestoreOrder['kind'] = 'goBack'): RestoreWatch {
+function watchOf(run: InspectedRun, kind: OperatorRestoreRequest['kind'] = 'goBack'): RestoreWatch {
   const { recent, node, cluster } = run.report();
   const afterSeq = recent.at(-1)?.lastSeq ?? 0;
   return new RestoreWatch({ kind, lineage: cluster.lineage, afterSeq, pid: node.pid });
 }
 
-function order(run: InspectedRun, kind: RestoreOrder['kind'] = 'goBack'): InspectedRun {
+function order(run: InspectedRun, kind: OperatorRestoreRequest['kind'] = 'goBack'): InspectedRun {
   const snapshotId = kind === 'rebuild' ? null : 's-1';
   return run.send({
     type: 'operator.restore.requested',

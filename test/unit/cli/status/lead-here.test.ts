@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest';
 import { commands } from '../../../../src/cli/commands.ts';
-import { leadHere, leadingHere, reportLeadingHere } from '../../../../src/cli/status/lead-here.ts';
+import {
+  addNodeFlags,
+  reportWithNodeFlags,
+  terminalWithNodeFlags,
+} from '../../../../src/cli/status/lead-here.ts';
 import { degraded } from '../status-example.ts';
 
 function shown(text: string, ...given: readonly (readonly [string, string])[]): string {
   const flags = given.map(([option, text]) => ({ option, origin: `--${option}`, text }));
-  return leadHere(text, { commands, flags: { given: flags, problems: [], warnings: [] } });
+  return addNodeFlags(text, { commands, flags: { given: flags, problems: [], warnings: [] } });
 }
 
 test('a suggested command targets the node that was queried', () => {
@@ -50,7 +54,13 @@ test('all output of a command targets its node, except machine-readable output',
     const lines: string[] = [];
     const tell = (line: string) => void lines.push(line);
     const terminal = { out: tell, err: tell, errIsTerminal: false };
-    const here = leadingHere(terminal, { command, commands, flags, argument: undefined, args: [] });
+    const here = terminalWithNodeFlags(terminal, {
+      command,
+      commands,
+      flags,
+      argument: undefined,
+      args: [],
+    });
     here.out('e2d status');
     here.err('e2d status');
     return lines;
@@ -67,7 +77,7 @@ test('a rendered report targets its node, and wrapped lines get no duplicate fla
   const called = { commands, flags: { given, problems: [], warnings: [] } };
   const waitingFor = { rule: 'S4', sentence: 'your word', command: 'e2d restore latest' } as const;
   const report = { ...degraded, waitingFor, next: 'see "e2d status"', warnings: ['e2d recover'] };
-  const led = reportLeadingHere(report, called);
+  const led = reportWithNodeFlags(report, called);
   expect(led).toEqual({
     ...report,
     waitingFor: { ...waitingFor, command: 'e2d restore --cluster-name events latest' },
@@ -75,7 +85,7 @@ test('a rendered report targets its node, and wrapped lines get no duplicate fla
     warnings: ['e2d recover --cluster-name events'],
   });
   const folded = led.waitingFor?.command?.replace(' --', '\n  --') ?? '';
-  expect(leadHere(folded, called)).toBe(folded);
+  expect(addNodeFlags(folded, called)).toBe(folded);
 });
 
 test('every command that accepts --cluster-name gets it', () => {

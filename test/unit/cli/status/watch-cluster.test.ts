@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { serveControl } from '../../../../src/control/control-server.ts';
-import { splitsIn } from '../../../../src/member/compare-members.ts';
+import { splitBrainMessages } from '../../../../src/member/compare-members.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 
 const view = (name: string, leader: string | null, clusterId: string | null = 'c1') => ({
@@ -24,7 +24,7 @@ test.each([
   ['two clusters', [view('a', 'a'), view('b', 'a', 'c2')], ['are of different clusters']],
 ])('distinguishes a split from a transient difference: %s', (_, views, expected) => {
   const splits = expected.map((part) => expect.stringContaining(part));
-  expect(splitsIn(views)).toEqual(splits);
+  expect(splitBrainMessages(views)).toEqual(splits);
 });
 
 test('the watch continues through an election and an etcd outage, and exits on a split', async () => {

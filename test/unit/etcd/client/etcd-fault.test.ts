@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import {
   EtcdFault,
   faultOf,
-  isDistrust,
+  isCertificateError,
   toEtcdFault,
 } from '../../../../src/etcd/client/etcd-fault.ts';
 
@@ -65,5 +65,5 @@ test.each([
   ['no connection (804C:error:0A00045C:SSL routines::tlsv13 alert certificate required)', true],
   ['no connection (connect ECONNREFUSED 127.0.0.1:2379)', false],
 ])('%s is a certificate error: %s', (message, expected) => {
-  expect(isDistrust({ code: 'unavailable', message })).toBe(expected);
+  expect(isCertificateError({ code: 'unavailable', message })).toBe(expected);
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   ensureStateDir,
-  refuseOthersFolder,
+  refuseForeignDirectory,
 } from '../../../../src/etcd/data-dir/ensure-data-dir.ts';
 
 let folder: string;
@@ -47,8 +47,8 @@ describe('the state directory', () => {
       remedy: expect.stringMatching(/^Run it as the user of the node: "sudo -u '#12345' e2d /),
     });
     expect(await modeOf(stateDir)).toBe(0o755);
-    await expect(refuseOthersFolder('data', stateDir)).rejects.toThrow('The data dir');
-    await refuseOthersFolder('data', join(folder, 'nowhere'));
+    await expect(refuseForeignDirectory('data', stateDir)).rejects.toThrow('The data dir');
+    await refuseForeignDirectory('data', join(folder, 'nowhere'));
   });
 
   test.runIf(isRoot)('is refused if it contains another user’s file', async () => {

@@ -7,7 +7,7 @@ import {
   prepareFirstStart,
 } from '../../../../src/etcd/data-dir/first-start.ts';
 import { writeIdentity } from '../../../../src/etcd/data-dir/identity-file.ts';
-import { surveyDataDir } from '../../../../src/etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../../../src/etcd/data-dir/own-data.ts';
 import { identity } from '../../../support/builders.ts';
 
 const now = new Date('2026-12-01T10:00:00Z');
@@ -26,7 +26,7 @@ function folders() {
 test('S8: a power cut before etcd wrote anything is an abandoned start, not a lost disk', async () => {
   const { dataDir, stateDir } = folders();
   await prepareFirstStart(launched, { dataDir, stateDir });
-  expect(await surveyDataDir(dataDir)).toMatchObject({
+  expect(await inspectDataDir(dataDir)).toMatchObject({
     data: { kind: 'none' },
     abandonedStart: true,
   });

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { surveyDataDir } from '../../../../src/etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../../../src/etcd/data-dir/own-data.ts';
 
 let dir: string;
 beforeEach(() => {
@@ -78,13 +78,13 @@ const usedDatabase = database(['auth', 'key', 'members', 'meta']);
 
 describe('no data', () => {
   test('a missing directory, an empty one, and one with only expected non-data files', async () => {
-    expect((await surveyDataDir(join(dir, 'missing'))).data).toEqual({ kind: 'none' });
-    expect((await surveyDataDir(dir)).data).toEqual({ kind: 'none' });
+    expect((await inspectDataDir(join(dir, 'missing'))).data).toEqual({ kind: 'none' });
+    expect((await inspectDataDir(dir)).data).toEqual({ kind: 'none' });
     put('e2d/identity.json', '{}');
     put('lost+found/x');
     put('.touch');
     put('member.20260101T000000Z.removed/snap/db', usedDatabase);
-    expect(await surveyDataDir(dir)).toEqual({ ...empty, stamp: null });
+    expect(await inspectDataDir(dir)).toEqual({ ...empty, stamp: null });
   });
 
   test.each<[string, () => void]>([
@@ -112,7 +112,7 @@ describe('no data', () => {
     ],
   ])('a first start that died with %s counts as an abandoned start', async (_, make) => {
     make();
-    expect(await surveyDataDir(dir)).toMatchObject({ ...empty, abandonedStart: true });
+    expect(await inspectDataDir(dir)).toMatchObject({ ...empty, abandonedStart: true });
   });
 });
 
@@ -120,7 +120,7 @@ describe('readable data', () => {
   test('a database and a log with entries', async () => {
     put(db, usedDatabase);
     put(firstWal, usedLog);
-    expect(await surveyDataDir(dir)).toMatchObject({
+    expect(await inspectDataDir(dir)).toMatchObject({
       data: { kind: 'readable', member: null },
       abandonedStart: false,
       stamp: expect.stringMatching(/^[0-9a-f]{16}$/),
@@ -131,13 +131,13 @@ describe('readable data', () => {
     put(db, usedDatabase);
     put(firstWal, usedLog);
     put('notes.txt');
-    expect((await surveyDataDir(dir)).data).toEqual({ kind: 'readable', member: null });
+    expect((await inspectDataDir(dir)).data).toEqual({ kind: 'readable', member: null });
   });
 
   test('a later WAL file counts as used, whatever its first records are', async () => {
     put(db, usedDatabase);
     put('member/wal/0000000000000004-0000000000012345.wal', log(4, 1, 5));
-    expect((await surveyDataDir(dir)).data).toEqual({ kind: 'readable', member: null });
+    expect((await inspectDataDir(dir)).data).toEqual({ kind: 'readable', member: null });
   });
 
   test.each<[string, () => void]>([
@@ -150,7 +150,7 @@ describe('readable data', () => {
     put(db, usedDatabase);
     put(firstWal, usedLog);
     make();
-    expect(await surveyDataDir(dir)).toMatchObject({
+    expect(await inspectDataDir(dir)).toMatchObject({
       data: { kind: 'readable', member: null },
       abandonedStart: false,
     });
@@ -167,7 +167,7 @@ describe('a data directory that does not belong to a member', () => {
     ['a v2 proxy', /proxy/, () => put('proxy/cluster')],
   ])('%s: an operator must decide what to do', async (_, problem, make) => {
     make();
-    expect((await surveyDataDir(dir)).data).toMatchObject({
+    expect((await inspectDataDir(dir)).data).toMatchObject({
       kind: 'unknown',
       problem: expect.stringMatching(problem),
       remedy: expect.stringContaining('--data-dir'),
@@ -181,7 +181,7 @@ test.each<[string, () => void]>([
 ])('S1: waits for a WAL that may be on a separate disk: %s', async (_, make) => {
   put(db, usedDatabase);
   make();
-  expect((await surveyDataDir(dir)).data).toMatchObject({
+  expect((await inspectDataDir(dir)).data).toMatchObject({
     kind: 'unknown',
     problem: expect.stringContaining('is the disk of it mounted?'),
   });
@@ -213,12 +213,12 @@ describe('unreadable data', () => {
 
   test.each(cases)('%s', async (_, problem, make) => {
     make();
-    const { data } = await surveyDataDir(dir);
+    const { data } = await inspectDataDir(dir);
     expect(data).toMatchObject({ kind: 'unreadable', problem: expect.stringMatching(problem) });
   });
 
   test('a directory that cannot be listed', async () => {
     put('file');
-    expect((await surveyDataDir(join(dir, 'file'))).data).toMatchObject({ kind: 'unreadable' });
+    expect((await inspectDataDir(join(dir, 'file'))).data).toMatchObject({ kind: 'unreadable' });
   });
 });

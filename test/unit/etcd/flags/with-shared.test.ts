@@ -1,14 +1,17 @@
 import { expect, test } from 'vitest';
-import { unheeded, withShared } from '../../../../src/etcd/flags/with-shared.ts';
+import {
+  overriddenOptionWarnings,
+  withClusterSettings,
+} from '../../../../src/etcd/flags/with-shared.ts';
 
 const own = { extraArgs: ['--max-txn-ops', '5'], passEnv: ['ETCD_MAX_TXN_OPS', 'ETCD_DEBUG'] };
 
 test('cluster-wide settings take precedence over those of a node', () => {
-  expect(withShared(own, { 'max-txn-ops': '9' })).toEqual({
+  expect(withClusterSettings(own, { 'max-txn-ops': '9' })).toEqual({
     extraArgs: ['--max-txn-ops', '5', '--max-txn-ops=9'],
     passEnv: ['ETCD_DEBUG'],
   });
-  expect(withShared(own)).toEqual(own);
+  expect(withClusterSettings(own)).toEqual(own);
 });
 
 test.each([
@@ -16,7 +19,10 @@ test.each([
   ['5', ['--quota-backend-bytes=5', '--quota-backend-bytes=10']],
 ])('the higher of two quotas applies: %s against 10', (quota, extraArgs) => {
   const node = { extraArgs: [`--quota-backend-bytes=${quota}`], passEnv: [] };
-  expect(withShared(node, { 'quota-backend-bytes': '10' })).toEqual({ extraArgs, passEnv: [] });
+  expect(withClusterSettings(node, { 'quota-backend-bytes': '10' })).toEqual({
+    extraArgs,
+    passEnv: [],
+  });
 });
 
 test('a node lists its overridden options without the values of its extra arguments', () => {
@@ -26,11 +32,13 @@ test('a node lists its overridden options without the values of its extra argume
     version: '3.5',
   };
   const flags = { 'max-txn-ops': '9', 'quota-backend-bytes': '10', 'snapshot-count': '7' };
-  expect(unheeded(node, { flags, version: '3.6.14' })).toEqual([
+  expect(overriddenOptionWarnings(node, { flags, version: '3.6.14' })).toEqual([
     '--max-txn-ops in --etcd-extra-args is not heeded, and can be left out: the cluster has max-txn-ops=9, by an order.',
     '--etcd-version 3.5 is not heeded, and can be left out: the cluster has etcd 3.6.14, by an order.',
   ]);
-  expect(unheeded(node, { flags: {}, version: '3.5.30' })).toEqual([]);
-  expect(unheeded({ ...node, version: '3.5.3' }, { flags: {}, version: '3.5.30' })).toHaveLength(1);
-  expect(unheeded(node)).toEqual([]);
+  expect(overriddenOptionWarnings(node, { flags: {}, version: '3.5.30' })).toEqual([]);
+  expect(
+    overriddenOptionWarnings({ ...node, version: '3.5.3' }, { flags: {}, version: '3.5.30' }),
+  ).toHaveLength(1);
+  expect(overriddenOptionWarnings(node)).toEqual([]);
 });

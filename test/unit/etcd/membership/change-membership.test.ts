@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { ClusterOrders } from '../../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../../machines/cluster-orders.ts';
 import type { MemberList, RaftProgress } from '../../../../machines/facts.ts';
 import type { MembershipChange } from '../../../../machines/membership/evidence.ts';
 import type { EtcdEndpoint, Operation } from '../../../../src/etcd/client/endpoint.ts';
@@ -35,7 +35,7 @@ interface Script {
   readonly removalsLastHour?: number;
   readonly lockIsLost?: boolean;
   /** The sizes in the cluster record. If absent, there is no record. */
-  readonly size?: ClusterOrders;
+  readonly size?: ClusterDesiredState;
   /** The error that etcd returns for every membership change. */
   readonly fault?: EtcdFault;
   /** The leader's view of each member's log, or null if the leader cannot be queried. */

@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
-import { handOver, handOverOwn, lookAtCluster } from '../../../../src/etcd/membership/hand-over.ts';
+import {
+  handOver,
+  probeCluster,
+  transferOwnLeadership,
+} from '../../../../src/etcd/membership/hand-over.ts';
 import { clientUrlOf, member, status } from '../../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 
@@ -26,7 +30,7 @@ function clusterOf(leader: string, onOrder: (cluster: { leader: string }, to: st
 
 async function handedToB(onOrder: Parameters<typeof clusterOf>[1]) {
   const { cluster } = clusterOf('a', onOrder);
-  const order = { seen: await lookAtCluster(cluster, signal), from: 'ma', to: 'mb' };
+  const order = { seen: await probeCluster(cluster, signal), from: 'ma', to: 'mb' };
   return handOver(order, { ...cluster, clock: systemClock, signal });
 }
 
@@ -48,15 +52,15 @@ test('a stopping leader hands over to the voter with the most advanced log', asy
   const { state, cluster } = clusterOf('a', (led, to) => {
     led.leader = to.slice(1);
   });
-  expect(await handOverOwn(cluster, [], signal)).toEqual({ moved: true });
+  expect(await transferOwnLeadership(cluster, [], signal)).toEqual({ moved: true });
   expect(state.leader).toBe('c');
-  expect(await handOverOwn(cluster, [], signal)).toEqual({ moved: false });
+  expect(await transferOwnLeadership(cluster, [], signal)).toEqual({ moved: false });
 });
 
 test('S25: a leaving leader skips voters that are also leaving', async () => {
   const { state, cluster } = clusterOf('a', (led, to) => {
     led.leader = to.slice(1);
   });
-  expect(await handOverOwn(cluster, ['mc'], signal)).toEqual({ moved: true });
+  expect(await transferOwnLeadership(cluster, ['mc'], signal)).toEqual({ moved: true });
   expect(state.leader).toBe('b');
 });

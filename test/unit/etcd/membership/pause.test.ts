@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
 import { acquireLock } from '../../../../src/etcd/membership/membership-lock.ts';
-import { endPause, parsePause, wantedReader } from '../../../../src/etcd/membership/pause.ts';
+import { desiredStateReader, endPause, parsePause } from '../../../../src/etcd/membership/pause.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
 
 const pause = { by: 'ann@db1', why: 'moving racks', at: '2026-12-20T09:00:00.000Z' };
@@ -58,7 +58,7 @@ test('the end of a pause is queried once a minute and cached in between', async 
       return seconds;
     },
   });
-  const read = wantedReader(etcd, () => nowMs);
+  const read = desiredStateReader(etcd, () => nowMs);
   const until = async (atMs: number) => {
     nowMs = atMs;
     return (await read(bounds)).pause?.untilMs;
@@ -75,7 +75,7 @@ test('the end of a pause is queried once a minute and cached in between', async 
 
 test('a pause with an unknown end is still a pause', async () => {
   const etcd = scriptedEndpoint('http://a:1', paused);
-  const found = await wantedReader(etcd, () => 0)(bounds);
+  const found = await desiredStateReader(etcd, () => 0)(bounds);
   expect(found).toEqual({ pause: { ...pause, untilMs: null } });
 });
 
@@ -84,7 +84,7 @@ test('a pause that was written back without its lease has no end', async () => {
   const etcd = scriptedEndpoint('http://a:1', {
     transact: async () => ({ succeeded: true, found: [[back], []], revision: '8' }),
   });
-  const found = await wantedReader(etcd, () => 0)(bounds);
+  const found = await desiredStateReader(etcd, () => 0)(bounds);
   expect(found).toEqual({ pause: { ...pause, untilMs: null, isEndless: true } });
 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
-import { obstacleToCopy } from '../../../../src/etcd/membership/shut-out.ts';
+import { blockerToCopy } from '../../../../src/etcd/membership/shut-out.ts';
 import { status } from '../../../support/builders.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
 
@@ -23,6 +23,6 @@ test.each<[string, EtcdEndpoint['usersMark'], string, string | null]>([
     usersMark,
     status: async () => ({ ...status('a'), alarms }),
   });
-  const obstacle = await obstacleToCopy(endpoint);
+  const obstacle = await blockerToCopy(endpoint);
   expect(expected === null ? obstacle : obstacle?.includes(expected)).toBe(expected && true);
 });

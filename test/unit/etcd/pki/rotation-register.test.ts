@@ -4,7 +4,7 @@ import {
   readRotationOrders,
   readRotationRegister,
 } from '../../../../src/etcd/pki/rotation-register.ts';
-import { warrantFor } from '../../../../src/etcd/pki/warrant.ts';
+import { signRotation } from '../../../../src/etcd/pki/warrant.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
 
@@ -19,7 +19,7 @@ const change = { id: 'r', old: from, new: to };
 const rotation = {
   ...change,
   phase: 'trust-both',
-  warrant: warrantFor(change, old.key),
+  warrant: signRotation(change, old.key),
   beganAt: at,
   phaseBeganAt: at,
 };
@@ -86,7 +86,7 @@ test('ignores a report with more files than a node can have', async () => {
 });
 
 test('rejects a rotation that the old CA has not signed', async () => {
-  const forged = { ...rotation, warrant: warrantFor(change, next.key) };
+  const forged = { ...rotation, warrant: signRotation(change, next.key) };
   await expect(read(forged)).rejects.toMatchObject({ code: 'unexpected-answer' });
   const borrowed = { ...rotation, id: 'another' };
   await expect(read(borrowed)).rejects.toMatchObject({ code: 'unexpected-answer' });

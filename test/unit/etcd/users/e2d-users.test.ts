@@ -1,9 +1,9 @@
 import { createPublicKey } from 'node:crypto';
 import { expect, test } from 'vitest';
 import {
-  provenE2dUsers,
   readE2dUsers,
   registerE2dUser,
+  verifiedE2dUsers,
 } from '../../../../src/etcd/users/e2d-users.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
@@ -75,7 +75,7 @@ test('nobody is believed to be the e2d of a member but by the word of its server
   const believed = async (entry: string) => {
     const serverKeyAt = async () => createPublicKey(server);
     const request = { members: [member], serverKeyAt, bounds };
-    return [...(await provenE2dUsers(holding({ a: entry }), request)).values()].map(
+    return [...(await verifiedE2dUsers(holding({ a: entry }), request)).values()].map(
       (one) => one.user,
     );
   };

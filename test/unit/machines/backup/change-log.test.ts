@@ -4,7 +4,7 @@ import { recordRestoreTests } from '../../../../machines/backup/restore-tests.ts
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import { snapshotIsDue } from '../../../../machines/backup/taking-snapshots.ts';
 import { changesWarning } from '../../../../src/backup/reports/snapshot-status.ts';
-import { newsTeller } from '../../../../src/node/reports/cluster-news.ts';
+import { clusterEventReporter } from '../../../../src/node/reports/cluster-news.ts';
 import { peer, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
 import { expectIntendedChange, replacing, without } from '../../../support/intended-change.ts';
@@ -203,7 +203,7 @@ describe('continuous backup', () => {
     run.elapse('proofPause').done('readProofs', { latest, ageMs: 0, newestId: 's1' });
     expect(replacementPauseMs(run.snapshot.context)).toBe(0);
     const step = { atMs: 0, event: { type: 'any' }, snapshot: run.snapshot, effects: [] };
-    expect(newsTeller()(step).map(({ news }) => news)).toContain('backup.testFailed');
+    expect(clusterEventReporter()(step).map(({ news }) => news)).toContain('backup.testFailed');
     expect(run.elapse('replacementPause').input('takeSnapshot').replaces).toBe('s1');
     run.done('takeSnapshot', { ...taken, id: 's2' });
     run.elapse('proofPause').done('readProofs', { latest, ageMs: 0, newestId: 's2' });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { livedBy, placeOf, rivalsAt } from '../../../../machines/backup/lived.ts';
+import { historiesOfLineage, placeOf, rivalsAt } from '../../../../machines/backup/lived.ts';
 import type { Moment } from '../../../../machines/backup/moment.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { buildEntry, NOW_MS } from '../../backup/catalogue/build-entries.ts';
@@ -22,7 +22,7 @@ const entries = [
 ];
 
 test('each lineage covers the time until its successor replaced it', () => {
-  const lived = livedBy(entries, 'yew');
+  const lived = historiesOfLineage(entries, 'yew');
   expect(lived.map(({ lineage }) => lineage)).toEqual(['yew', 'fir', 'elm', 'oak']);
   expect(lived.map(({ heir }) => heir?.record.lineage)).toEqual([undefined, 'yew', 'fir', 'elm']);
   const lineageAt = (hour: number) => lived[placeOf(at(hour), lived)]?.lineage;
@@ -32,14 +32,14 @@ test('each lineage covers the time until its successor replaced it', () => {
 
 test('a rollback also starts a new history', () => {
   const since = buildEntry({ takenAtMs: NOW_MS + 9_000, revision: 50, ordinal: 1 });
-  const lived = livedBy([entry(0, 'oak'), since], 'oak');
+  const lived = historiesOfLineage([entry(0, 'oak'), since], 'oak');
   expect(lived.map(({ snapshots }) => snapshots[0]?.id)).toEqual([since.id, entry(0, 'oak').id]);
 });
 
 test('after a manual restore from an ended lineage, another may cover the same time', () => {
   const byHand = entry(8, 'ash', { lineage: 'oak', isByHand: true });
   const all = [...entries, byHand];
-  const lived = livedBy(all, 'ash');
+  const lived = historiesOfLineage(all, 'ash');
   const rivals = (hour: number) => {
     const history = lived[placeOf(at(hour), lived)];
     return history && rivalsAt(at(hour), history, { entries: all, lived });

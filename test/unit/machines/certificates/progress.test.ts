@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import {
-  isBroughtBack,
+  isDroppedCaBack,
   type RotationProgress,
   rotationDemand,
   rotationWork,
@@ -66,7 +66,7 @@ describe('the rotation work required of a node', () => {
     expect(rotationDemand('done', late, isNew)).toEqual({ work: 'drop-old' });
     expect(rotationDemand('done', late, finished)).toBeNull();
     expect(rotationDemand('done', progress('new', 'new', 'new'), isNew)).toBeNull();
-    expect(isBroughtBack('done', late, finished)).toBe(true);
-    expect(isBroughtBack('done', late, isNew)).toBe(false);
+    expect(isDroppedCaBack('done', late, finished)).toBe(true);
+    expect(isDroppedCaBack('done', late, isNew)).toBe(false);
   });
 });

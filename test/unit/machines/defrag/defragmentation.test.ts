@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import {
   databasesOf,
   expectedStallMs,
-  hasGained,
+  hasReleasedSpace,
   isFragmented,
-  isWorthAStall,
-  measuredPace,
+  measuredDefragSpeed,
+  shouldDefragmentAutomatically,
 } from '../../../../machines/defrag/defragmentation.ts';
 import { member, status } from '../../../support/builders.ts';
 
@@ -43,7 +43,7 @@ describe('the databases of a cluster', () => {
       formerSizeBytes: formerly[id] ?? null,
     });
     const [b, a] = databasesOf({ members, statuses }, latestOf);
-    expect([a, b].map((one) => one && isWorthAStall(one))).toEqual([false, true]);
+    expect([a, b].map((one) => one && shouldDefragmentAutomatically(one))).toEqual([false, true]);
     // Each disk has its own measured speed.
     expect([a, b].map((one) => one?.expectedMs)).toEqual([20_500, 5_500]);
   });
@@ -59,18 +59,18 @@ describe('the databases of a cluster', () => {
 test('estimates a stall from the bytes in use, at a low speed until one is measured', () => {
   const inUseBytes = 400 * megabyte;
   expect(expectedStallMs({ inUseBytes }, null)).toBe(10_500);
-  const pace = measuredPace({ inUseBytes, stallMs: 2_000 });
+  const pace = measuredDefragSpeed({ inUseBytes, stallMs: 2_000 });
   expect(expectedStallMs({ inUseBytes: 2 * inUseBytes }, pace)).toBe(4_500);
 });
 
 test('does not measure the speed on a small database', () => {
-  expect(measuredPace({ inUseBytes: megabyte, stallMs: 400 })).toBeNull();
+  expect(measuredDefragSpeed({ inUseBytes: megabyte, stallMs: 400 })).toBeNull();
 });
 
 test('counts a run as a gain if it reclaims more than half of the free space', () => {
   const before = { memberId: 'ma', name: 'a', sizeBytes: 900, inUseBytes: 100, expectedMs: 500 };
   const gains = [100, 499, 500, 900].map((laterBytes) =>
-    hasGained({ ...before, laterBytes, stallMs: 1 }),
+    hasReleasedSpace({ ...before, laterBytes, stallMs: 1 }),
   );
   expect(gains).toEqual([true, true, false, false]);
 });

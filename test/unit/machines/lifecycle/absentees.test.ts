@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
-import { nextLook, runningAmong, withAbsentees } from '../../../../machines/lifecycle/absentees.ts';
+import {
+  nextReachProbe,
+  runningAmong,
+  withAbsentees,
+} from '../../../../machines/lifecycle/absentees.ts';
 import { member, peer } from '../../../support/builders.ts';
 
 const [a, b] = ['http://a:2380', 'http://b:2380'];
@@ -29,7 +33,7 @@ describe('members that the cluster has kept writing without', () => {
       [],
     ],
   ])('%s', (_, seen, known, expected) => {
-    expect(nextLook(seen, known).without).toEqual(expected);
+    expect(nextReachProbe(seen, known).without).toEqual(expected);
   });
 });
 

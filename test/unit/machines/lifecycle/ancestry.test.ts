@@ -3,7 +3,7 @@ import type { ClusterRecord } from '../../../../machines/facts.ts';
 import {
   ancestorsBefore,
   ancestorsOf,
-  areKin,
+  areRelatedLineages,
   descentOf,
   mayContend,
 } from '../../../../machines/lifecycle/ancestry.ts';
@@ -56,11 +56,11 @@ describe('S15: a cluster that was restored repeatedly', () => {
   test('is related to each ancestor in gossip, in both directions', () => {
     const now = descentOf(fourth);
     for (const record of [first, second, third]) {
-      expect(areKin(now, descentOf(record))).toBe(true);
-      expect(areKin(descentOf(record), now)).toBe(true);
+      expect(areRelatedLineages(now, descentOf(record))).toBe(true);
+      expect(areRelatedLineages(descentOf(record), now)).toBe(true);
     }
-    expect(areKin(now, { lineage: 'l9' })).toBe(false);
-    expect(areKin(now, { lineage: null })).toBe(false);
+    expect(areRelatedLineages(now, { lineage: 'l9' })).toBe(false);
+    expect(areRelatedLineages(now, { lineage: null })).toBe(false);
   });
 
   test('keeps a bounded list of ancestors', () => {
@@ -89,7 +89,7 @@ describe('S15: two clusters that replaced the same cluster', () => {
     expect(hears(one, 'l2', two)).toBe(true);
     expect(hears(two, 'l5', one)).toBe(true);
     const [a, b] = [descentOf(one), descentOf(two)];
-    expect(areKin(a, b)).toBe(false);
+    expect(areRelatedLineages(a, b)).toBe(false);
     expect(mayContend(a, b)).toBe(true);
   });
 

@@ -8,10 +8,10 @@ import type {
   ClusterAnswer,
   DataClaim,
   Identity,
+  OperatorRestoreRequest,
   Peer,
   PinnedSnapshot,
   PlanStage,
-  RestoreOrder,
 } from '../../../../machines/facts.ts';
 import { decide } from '../../../../machines/lifecycle/decide.ts';
 import { isRebuiltFrom } from '../../../../machines/lifecycle/decide-restore.ts';
@@ -39,9 +39,9 @@ const mates = ['b', 'c'].map((name) =>
 );
 
 const snapshot: PinnedSnapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9 };
-const goBack: RestoreOrder = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' };
-const rebuild: RestoreOrder = { kind: 'rebuild', snapshotId: null, lineage: 'l1' };
-const approve: RestoreOrder = { kind: 'approve', snapshotId: null, lineage: null };
+const goBack: OperatorRestoreRequest = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' };
+const rebuild: OperatorRestoreRequest = { kind: 'rebuild', snapshotId: null, lineage: 'l1' };
+const approve: OperatorRestoreRequest = { kind: 'approve', snapshotId: null, lineage: null };
 
 function bound(stage: PlanStage, own = identity('a'), pinned = snapshot): Identity {
   const plan = { id: 'p1', coordinator: 'id-a', members: [], snapshot: pinned };
@@ -813,7 +813,7 @@ describe('the restore decision', () => {
     expect(next.kind).toBe(kind === 'act' ? 'commit' : 'release');
   });
 
-  test.each<[string, number, number, readonly Peer[], RestoreOrder | null, string]>([
+  test.each<[string, number, number, readonly Peer[], OperatorRestoreRequest | null, string]>([
     ['a cluster that had grown', 3, 5, founders, null, 'ask S4'],
     ['the same, on an operator’s word', 3, 5, founders, approve, 'act S4'],
     ['one that had shrunk', 5, 3, founders, null, 'ask S4'],

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { ClusterOrders } from '../../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../../machines/cluster-orders.ts';
 import type { ClusterAnswer, Identity, Member } from '../../../../machines/facts.ts';
 import { nameOfUnnamed } from '../../../../machines/lifecycle/admission.ts';
 import { decide } from '../../../../machines/lifecycle/decide.ts';
@@ -43,7 +43,7 @@ function planned(stage: 'acknowledged' | 'committed' | 'launched'): Identity {
 }
 
 const secure = (name: string) => member(name, { peerUrls: [`https://${name}:2380`] });
-const threeOthers = (size: ClusterOrders) =>
+const threeOthers = (size: ClusterDesiredState) =>
   answers({
     members: [member('b'), member('c'), member('d')],
     answering: ['mb', 'mc', 'md'],

@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
-import { isOfMost, isSuspect, judgeData } from '../../../../machines/membership/judge-data.ts';
+import {
+  isSuspect,
+  judgeData,
+  matchesMajorityHash,
+} from '../../../../machines/membership/judge-data.ts';
 
 test.each([
   [[7], { kind: 'same' }],
@@ -46,5 +50,5 @@ test.each([
   ['one of two has', [7, 8], false],
 ])('decides whether data matches the majority: data that %s', (_, hashes, expected) => {
   const members = hashes.map((hash, at) => ({ name: `n${at + 1}`, hash }));
-  expect(isOfMost('n1', members)).toBe(expected);
+  expect(matchesMajorityHash('n1', members)).toBe(expected);
 });

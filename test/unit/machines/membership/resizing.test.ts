@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity } from '../../../../machines/facts.ts';
 import { ownLeaderIsToLeave } from '../../../../machines/membership/decisions.ts';
-import type { RecordedOrders } from '../../../../machines/probe-facts.ts';
-import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
+import type { RecordedDesiredState } from '../../../../machines/probe-facts.ts';
+import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -28,7 +28,7 @@ function leaderOf(members: readonly string[], known: Partial<Identity>, snapshot
     );
 }
 
-const hears = (run: ChartRun, size: Omit<RecordedOrders, 'lineage'>, lineage = 'l1') =>
+const hears = (run: ChartRun, size: Omit<RecordedDesiredState, 'lineage'>, lineage = 'l1') =>
   run.send(probed({ size: { lineage, ...size } }));
 
 describe('S25: a node configured to leave the cluster on exit', () => {
@@ -151,7 +151,7 @@ describe('S25: a request to change the membership', () => {
   test('blocks a rollback while it is in progress', () => {
     const run = leaderOf(['a'], { requiredSize: 1, wantedSize: 3 });
     const order = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
-    expect(refuseOrder(run.context, order)).toContain('on its way from 1 to 3');
+    expect(refuseRestoreRequest(run.context, order)).toContain('on its way from 1 to 3');
   });
 
   test('that removes the leader transfers leadership first, unless the cluster is paused', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { isSteward } from '../../../../machines/membership/steward.ts';
-import { untendedMembers } from '../../../../machines/membership/untended.ts';
+import { membersWithoutE2d } from '../../../../machines/membership/untended.ts';
 import { member, peer } from '../../../support/builders.ts';
 import { degraded } from '../../cli/status-example.ts';
 
@@ -77,7 +77,7 @@ describe('members without an e2d', () => {
     peers: degraded.peers.map((one) => ({ ...one, peerUrl: 'http://m2:2380' })).slice(0, 1),
   };
   const among = (changes: Partial<typeof report>) =>
-    untendedMembers({ ...report, ...changes }).map(({ name }) => name);
+    membersWithoutE2d({ ...report, ...changes }).map(({ name }) => name);
 
   test('are those that respond but have no live node in gossip', () => {
     expect(among({ peers: [] })).toEqual(['m2']);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { HostSurvey } from '../../../../machines/disk-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { survivorOf } from '../../../../machines/recovery/survivor.ts';
-import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
+import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
@@ -36,13 +36,14 @@ test('S15: an order gives up no writes of this node that the operator was not sh
     .done('launchEtcd', { pid: 7 })
     .send(probed({ status: silent, linearizable: silent }));
   const order = { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1' } as const;
-  const refusal = (ownRevision: number) => refuseOrder(run.context, { ...order, ownRevision });
+  const refusal = (ownRevision: number) =>
+    refuseRestoreRequest(run.context, { ...order, ownRevision });
   expect(refusal(7)).toBeNull();
   expect(refusal(6)).toContain('has come to revision 7, and you were shown 6');
 
   run.send(probed()).send(probed({ status: silent, linearizable: silent }));
   expect(refusal(7)).toContain('is not known now');
-  expect(refuseOrder(run.context, order), 'he was told so').toBeNull();
+  expect(refuseRestoreRequest(run.context, order), 'he was told so').toBeNull();
 });
 
 /** A node whose etcd has just refused to start, with the result of the check of its files. */
@@ -63,8 +64,8 @@ test('a damaged database is reported, is not a source, and does not block the ba
   const problem = 'the database is damaged';
   const { context } = rejected({ damaged: 'database', problem });
   expect(context.data).toMatchObject({ kind: 'unreadable', problem });
-  expect(refuseOrder(context, fromBackup)).toBeNull();
-  expect(refuseOrder(context, { ...fromBackup, snapshotId: null })).toBe(problem);
+  expect(refuseRestoreRequest(context, fromBackup)).toBeNull();
+  expect(refuseRestoreRequest(context, { ...fromBackup, snapshotId: null })).toBe(problem);
 });
 
 test('S15: a database with a damaged WAL is announced, and is never discarded unseen', () => {
@@ -73,21 +74,23 @@ test('S15: a database with a damaged WAL is announced, and is never discarded un
   expect(told).toMatchObject({ data: 'unreadable', salvage: logEnd });
   expect(told.log, 'older versions would count it as a vote').toBeUndefined();
   expect(decodeAnnouncement(encodeAnnouncement(told) ?? new Uint8Array())).toEqual(told);
-  expect(refuseOrder(context, fromBackup)).toContain('has come to revision 7');
-  expect(refuseOrder(context, { ...fromBackup, ownRevision: 7 })).toBeNull();
+  expect(refuseRestoreRequest(context, fromBackup)).toContain('has come to revision 7');
+  expect(refuseRestoreRequest(context, { ...fromBackup, ownRevision: 7 })).toBeNull();
 });
 
 test('S1: data counts as unknown while it is being checked', () => {
   const { context, snapshot } = rejected('pending');
   expect(announcementOf(snapshot).data).toBe('unknown');
-  expect(refuseOrder(context, fromBackup)).toContain('is not known now');
+  expect(refuseRestoreRequest(context, fromBackup)).toContain('is not known now');
 });
 
 test('S1: after a failed check, only an operator who was shown no revision can discard data', () => {
   const { context, snapshot } = rejected('failed');
   expect(survivorOf(announcementOf(snapshot), false).damage).toBe('unchecked');
-  expect(refuseOrder(context, fromBackup)).toContain('is not known now');
-  expect(refuseOrder(context, { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1' })).toBeNull();
+  expect(refuseRestoreRequest(context, fromBackup)).toContain('is not known now');
+  expect(
+    refuseRestoreRequest(context, { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1' }),
+  ).toBeNull();
 });
 
 test('peers learn that a check found no readable data', () => {

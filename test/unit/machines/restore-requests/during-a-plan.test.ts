@@ -1,8 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
-import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
+import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
-import { bound, boundToBegin, callOff, plan } from '../../../support/bound-to-go-back.ts';
+import {
+  acknowledgedBootstrapRun,
+  bound,
+  callOff,
+  plan,
+} from '../../../support/bound-to-go-back.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared } from '../../../support/chart-run.ts';
 
@@ -78,14 +83,16 @@ describe('a rollback plan whose coordinator is gone', () => {
     ['it was carried out', { liveness: 'failed', lineage: plan.id }, 'carried the plan out'],
   ])('cannot be cancelled while %s', (_, coordinator, refusal) => {
     const run = bound(coordinator);
-    expect(refuseOrder(run.context, callOff)).toContain(refusal);
+    expect(refuseRestoreRequest(run.context, callOff)).toContain(refusal);
     run.send({ type: 'operator.restore.requested', order: callOff });
     expect(run.context.identity.plan).not.toBeNull();
   });
 
   test('can be cancelled only for its own lineage', () => {
     const run = bound({ liveness: 'failed' });
-    expect(refuseOrder(run.context, { ...callOff, lineage: 'l2' })).toContain('lineage l1');
+    expect(refuseRestoreRequest(run.context, { ...callOff, lineage: 'l2' })).toContain(
+      'lineage l1',
+    );
   });
 });
 
@@ -96,7 +103,7 @@ describe('a plan for a cluster that is not running yet, whose coordinator is gon
     ['a new cluster', undefined, 'bootstrappingNew'],
     ['a lost one that is restored', snapshot, 'restoringFromSnapshot'],
   ])('can be cancelled: %s', (_, pinned, state) => {
-    const run = boundToBegin(pinned);
+    const run = acknowledgedBootstrapRun(pinned);
     expect(run.state).toBe(`active.${state}.agreeing`);
     expect(waitingFor(run.snapshot)?.command).toContain('e2d restore --call-off');
     run.send({ type: 'operator.restore.requested', order });
@@ -134,7 +141,7 @@ test('S4: an operator can name another snapshot while the chosen one keeps faili
   expect(run.state).toBe('active.restoringFromSnapshot.choosing');
   run.fails('chooseSnapshot', 'E2D_SNAPSHOT_CORRUPT');
   expect(run.state).toBe('active.restoringFromSnapshot.faltering');
-  expect(refuseOrder(run.context, order)).toBeNull();
+  expect(refuseRestoreRequest(run.context, order)).toBeNull();
   run.send({ type: 'operator.restore.requested', order });
   expect(run.state).toBe('active.restoringFromSnapshot.choosing');
   expect(run.input('chooseSnapshot').order).toEqual(order);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
-import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
+import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import {
   asked,
@@ -63,7 +63,7 @@ describe('a rollback request', () => {
 
   test('can be cancelled on the node that received it, even after it was announced', () => {
     const run = coordinating();
-    expect(refuseOrder(run.context, callOff)).toBeNull();
+    expect(refuseRestoreRequest(run.context, callOff)).toBeNull();
     run.send(calledOff);
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
     expectAsBefore(run.writes('pinRestore'));
@@ -82,14 +82,16 @@ describe('a rollback request', () => {
     const last = { kind: 'taken', id: 's9', revision: 91, storedBytes: 1, atMs: 0 } as const;
     run.done('takeSnapshot', last, 'secureBeforeRestore').writes('pinRestore');
     expect(run.context.identity.plan?.stage).toBe('committed');
-    expect(refuseOrder(run.context, callOff)).toContain('all nodes were ready');
+    expect(refuseRestoreRequest(run.context, callOff)).toContain('all nodes were ready');
   });
 
   test.each([
     ['has agreed to it', () => bound({})],
     ['has not', () => settledVoter().send(asked())],
   ])('must be cancelled on the node that received it, according to a node that %s', (_, reach) => {
-    expect(refuseOrder(reach().context, callOff)).toContain('run "e2d restore --call-off" on c');
+    expect(refuseRestoreRequest(reach().context, callOff)).toContain(
+      'run "e2d restore --call-off" on c',
+    );
   });
 
   test('that was cancelled leaves no staged data on the nodes that had agreed', () => {

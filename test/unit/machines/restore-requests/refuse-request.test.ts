@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
+import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
 import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -20,24 +20,26 @@ function running(...others: readonly string[]) {
 }
 
 test('a rollback requires every node of the cluster', () => {
-  expect(refuseOrder(seeing('b', 'c'), order)).toBeNull();
-  expect(refuseOrder(seeing('b'), order)).toContain('2 of 3 nodes run (missing: c)');
+  expect(refuseRestoreRequest(seeing('b', 'c'), order)).toBeNull();
+  expect(refuseRestoreRequest(seeing('b'), order)).toContain('2 of 3 nodes run (missing: c)');
 });
 
 test('refuses a request for another lineage', () => {
   const foreign = { ...order, lineage: 'l9' };
-  expect(refuseOrder(seeing('b', 'c'), foreign)).toContain('the cluster here is of lineage l1');
+  expect(refuseRestoreRequest(seeing('b', 'c'), foreign)).toContain(
+    'the cluster here is of lineage l1',
+  );
 });
 
 test('S2: keys are copied only if every node supports it and the database is not full', () => {
   const copying = { ...order, snapshotId: null, etcdVersion: '3.4.23' };
-  expect(refuseOrder(seeing('b', 'c'), copying)).toBeNull();
+  expect(refuseRestoreRequest(seeing('b', 'c'), copying)).toBeNull();
   const older = peer('c', { status: 'running', lineage: 'l1' });
   const mixed = running('b', 'c');
   const peers = [...mixed.context.peers.filter(({ name }) => name === 'b'), older];
   mixed.send({ type: 'gossip.changed', atMs: 1, peers });
-  expect(refuseOrder(mixed.context, copying)).toContain('the e2d on c is too old');
-  expect(refuseOrder(mixed.context, order), 'an older one can go back').toBeNull();
+  expect(refuseRestoreRequest(mixed.context, copying)).toContain('the e2d on c is too old');
+  expect(refuseRestoreRequest(mixed.context, order), 'an older one can go back').toBeNull();
   const full = running('b', 'c').send(probed({ alarms: ['nospace'] }));
-  expect(refuseOrder(full.context, copying)).toContain('the database is full');
+  expect(refuseRestoreRequest(full.context, copying)).toContain('the database is full');
 });

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import type { ClusterOrders } from '../../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../../machines/cluster-orders.ts';
 import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const before = { flags: {}, version: '3.6.14' };
 const wanted = { flags: {}, version: '3.5.30' };
-const orders: Partial<ClusterOrders> = { settings: before, wantedSettings: wanted };
+const orders: Partial<ClusterDesiredState> = { settings: before, wantedSettings: wanted };
 
 /**
  * The leader of three, and the last member still on the newer version after a downgrade request.

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { ClusterOrders, EtcdSettings } from '../../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState, EtcdSettings } from '../../../../machines/cluster-orders.ts';
 import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
@@ -18,13 +18,13 @@ type Told = Partial<Pick<Peer, 'settingsMark' | 'refusedSettings' | 'etcdFetched
 /** The leader of three, whose etcd was started before the request. */
 function leader(
   others: Told,
-  orders: Partial<ClusterOrders> = { wantedSettings },
+  orders: Partial<ClusterDesiredState> = { wantedSettings },
   own: Partial<NodeSettings> = {},
 ) {
   return request(seen(settledVoter(settings('a', own)), others), orders);
 }
 
-function request(run: ChartRun, orders: Partial<ClusterOrders>): ChartRun {
+function request(run: ChartRun, orders: Partial<ClusterDesiredState>): ChartRun {
   const size = { lineage: 'l1', requiredSize: 3, ...orders };
   return run.send(probed({ size })).done('recordCluster', size).writes('rememberIdentity');
 }

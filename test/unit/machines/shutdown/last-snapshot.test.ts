@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
-import { lastSnapshotNews } from '../../../../src/backup/reports/last-snapshot-news.ts';
+import { finalSnapshotLogEvents } from '../../../../src/backup/reports/last-snapshot-news.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -90,7 +90,7 @@ test.each<[string, (run: ChartRun) => ChartRun, string]>([
   'S19: %s aborts the final snapshot, and the log says which writes are not backed up',
   (_, end, next) => {
     const run = alone().elapse('snapshotPause').done('takeSnapshot', taken);
-    const tell = lastSnapshotNews();
+    const tell = finalSnapshotLogEvents();
     const told = () => tell({ snapshot: run.snapshot, event: run.events.at(-1) ?? { type: '' } });
     expect(told()).toEqual([]);
     run.send(stop);
@@ -108,7 +108,7 @@ test.each<[string, (run: ChartRun) => ChartRun, string]>([
 );
 
 test('the log names the snapshot that was taken', () => {
-  const tell = lastSnapshotNews();
+  const tell = finalSnapshotLogEvents();
   const run = alone().send(stop);
   tell({ snapshot: run.snapshot, event: stop });
   run.done('takeSnapshot', taken, 'takeLastSnapshot');

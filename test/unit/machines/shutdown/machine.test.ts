@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { lossRequest } from '../../../../machines/paths/restore-from-snapshot/effect-inputs.ts';
-import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
+import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
@@ -28,7 +28,9 @@ test('S29: new machines wait for the health-check timeout and do not need an ope
     forMs: run.context.settings.policy.healthCheckTimeoutMs,
   });
   expect(announcementOf(run.snapshot).needsOperator).toBeUndefined();
-  expect(refuseOrder(run.context, { kind: 'approve', snapshotId: null, lineage: 'l1' })).toBeNull();
+  expect(
+    refuseRestoreRequest(run.context, { kind: 'approve', snapshotId: null, lineage: 'l1' }),
+  ).toBeNull();
 });
 
 test('S29: the claim is persisted with the plan and made before the commit', () => {

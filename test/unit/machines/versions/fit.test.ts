@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import {
   clusterVersionOf,
   hasDowngrade,
-  hazardBeside,
-  misfitBeside,
-  misfitOfMember,
-  misfitOnData,
+  hazardWithMembers,
+  versionConflictOfMember,
+  versionConflictWithCluster,
+  versionConflictWithData,
   versionOfData,
 } from '../../../../machines/versions/fit.ts';
 import { hazards } from '../../../../machines/versions/hazards.ts';
@@ -19,7 +19,7 @@ describe('starting etcd on existing data (S23)', () => {
     ['3.4.31', '3.5.30'],
     ['3.6.14', '3.7.0'],
   ])('last used by %s: %s starts', (last, own) => {
-    expect(misfitOnData(own, last)).toBeNull();
+    expect(versionConflictWithData(own, last)).toBeNull();
   });
 
   test.each([
@@ -28,7 +28,7 @@ describe('starting etcd on existing data (S23)', () => {
     ['3.6.14', '3.5.30', /--etcd-version 3\.6/],
     ['3.4.31', '3.6.14', /3\.5 first/],
   ])('last used by %s: %s is refused', (last, own, why) => {
-    const misfit = misfitOnData(own, last);
+    const misfit = versionConflictWithData(own, last);
     expect(`${misfit?.sentence}; ${misfit?.remedy}`).toMatch(why);
   });
 });
@@ -59,7 +59,7 @@ describe('joining members of other etcd versions (S23)', () => {
     ['3.5.30', beside('3.5.0', '3.5.16', '3.6.14')],
     ['3.5.16', beside('3.5.0', '3.5.30', '3.5.30')],
   ])('%s joins %j', (own, cluster) => {
-    expect(misfitBeside(own, cluster)).toBeNull();
+    expect(versionConflictWithCluster(own, cluster)).toBeNull();
   });
 
   test.each([
@@ -67,13 +67,13 @@ describe('joining members of other etcd versions (S23)', () => {
     ['3.6.14', beside('3.5.0', '3.5.30', '3.5.16'), /3\.5\.16.*3\.5\.26/],
     ['3.6.14', beside('3.4.0', '3.4.31'), /3\.5 first/],
   ])('%s does not join %j', (own, cluster, why) => {
-    const misfit = misfitBeside(own, cluster);
+    const misfit = versionConflictWithCluster(own, cluster);
     expect(`${misfit?.sentence}; ${misfit?.remedy}`).toMatch(why);
   });
 
   test('an existing member is blocked only by known hazards', () => {
-    expect(hazardBeside('3.6.14', ['3.5.30', '3.6.14'])).toBeNull();
-    expect(hazardBeside('3.6.14', ['3.5.30', '3.5.16'])).not.toBeNull();
+    expect(hazardWithMembers('3.6.14', ['3.5.30', '3.6.14'])).toBeNull();
+    expect(hazardWithMembers('3.6.14', ['3.5.30', '3.5.16'])).not.toBeNull();
   });
 });
 
@@ -101,5 +101,5 @@ test.each([
   ['3.6.14', '3.5.30', ['3.5.30', '3.5.30'], true],
   ['3.6.14', '3.5.16', ['3.5.16', '3.5.16'], false],
 ])('S23: etcd %s can replace %s alongside %j: %s', (own, running, members, isFit) => {
-  expect(misfitOfMember(own, running, members) === null).toBe(isFit);
+  expect(versionConflictOfMember(own, running, members) === null).toBe(isFit);
 });

@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { advisories, endsOfLife } from '../../../../machines/versions/advisories.ts';
 import { hazards } from '../../../../machines/versions/hazards.ts';
-import { blockedBy, knownAgainst, soundVersionAfter } from '../../../../machines/versions/known.ts';
+import {
+  blockedBy,
+  knownProblemsOf,
+  nearestSafeVersion,
+} from '../../../../machines/versions/known.ts';
 import { readFiles } from '../../../architecture/project-files.ts';
 
 /** The newest patch versions that e2d could install when the tables were written. */
@@ -15,8 +19,8 @@ describe('known problems of an etcd version', () => {
     ['3.7.0', 'CVE-2026-73499', '3.7.1'],
     ['3.4.43', 'CVE-2026-44283', '3.4.44'],
   ])('%s has %s, which is fixed in %s', (version, id, mendedIn) => {
-    expect(knownAgainst(version)).toContainEqual(expect.objectContaining({ id, mendedIn }));
-    const later = knownAgainst(mendedIn).map((finding) => finding.id);
+    expect(knownProblemsOf(version)).toContainEqual(expect.objectContaining({ id, mendedIn }));
+    const later = knownProblemsOf(mendedIn).map((finding) => finding.id);
     expect(later).not.toContain(id);
   });
 
@@ -36,15 +40,15 @@ describe('known problems of an etcd version', () => {
     ['3.5.17', /starts at the compaction revision/],
     ['3.4.45', /no more fixes.* since 2026-06-01/],
   ])('in %s: %s', (version, sentence) => {
-    const told = knownAgainst(version).map((finding) => finding.sentence);
+    const told = knownProblemsOf(version).map((finding) => finding.sentence);
     expect(told).toContainEqual(expect.stringMatching(sentence));
   });
 
   test('exclude those that e2d works around automatically', () => {
     const detours = hazards.filter(({ answer }) => answer === 'detours');
     expect(detours.length).toBeGreaterThan(0);
-    expect(knownAgainst('3.5.33')).toEqual([]);
-    expect(knownAgainst('3.6.14')).toEqual([]);
+    expect(knownProblemsOf('3.5.33')).toEqual([]);
+    expect(knownProblemsOf('3.6.14')).toEqual([]);
   });
 
   test.each([
@@ -53,7 +57,7 @@ describe('known problems of an etcd version', () => {
     ['3.4.45', '3.5.33'],
     ['3.7.0', null],
   ])('in %s are fixed by upgrading to %s', (version, expected) => {
-    expect(soundVersionAfter(version, newestOf)).toBe(expected);
+    expect(nearestSafeVersion(version, newestOf)).toBe(expected);
   });
 });
 

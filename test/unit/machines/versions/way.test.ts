@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { wayBetween } from '../../../../machines/versions/way.ts';
+import { versionPathBetween } from '../../../../machines/versions/way.ts';
 
 const newest: Readonly<Record<string, string>> = {
   '3.4': '3.4.44',
@@ -21,7 +21,7 @@ describe('the upgrade or downgrade path between etcd versions', () => {
     ['3.6.14', '3.5.30', ['3.5.30']],
     ['3.7.1', '3.5.30', ['3.6.14', '3.5.30']],
   ])('from %s to %s', (from, to, versions) => {
-    expect(wayBetween(from, to, newestOf)).toEqual({ versions });
+    expect(versionPathBetween(from, to, newestOf)).toEqual({ versions });
   });
 
   test.each([
@@ -30,13 +30,13 @@ describe('the upgrade or downgrade path between etcd versions', () => {
     ['3.4.23', '3.6.14', 'no etcd 3.5 is known'],
   ])('does not exist from %s to %s', (from, to, why) => {
     const known = (minor: string) => (minor === '3.5' ? null : newestOf(minor));
-    expect(wayBetween(from, to, known)).toMatchObject({
+    expect(versionPathBetween(from, to, known)).toMatchObject({
       refusal: { rule: 'S23', sentence: expect.stringContaining(why) },
     });
   });
 
   test('does not exist if no available patch version fixes a known problem', () => {
     const old = (minor: string) => (minor === '3.5' ? '3.5.20' : newestOf(minor));
-    expect(wayBetween('3.5.16', '3.6.14', old)).toHaveProperty('refusal');
+    expect(versionPathBetween('3.5.16', '3.6.14', old)).toHaveProperty('refusal');
   });
 });

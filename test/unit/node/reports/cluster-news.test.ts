@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
-import { newsTeller } from '../../../../src/node/reports/cluster-news.ts';
+import { clusterEventReporter } from '../../../../src/node/reports/cluster-news.ts';
 import type { News } from '../../../../src/runtime/news.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
@@ -11,7 +11,7 @@ const silence = probed({ status: hung, serializable: hung, linearizable: hung })
 
 /** Returns a function that gives the log events of each step. Steps are ten seconds apart. */
 function teller(): (run: ChartRun) => readonly News[] {
-  const tell = newsTeller();
+  const tell = clusterEventReporter();
   let atMs = 0;
   return ({ snapshot, events }) => {
     atMs += 10_000;
@@ -272,7 +272,7 @@ test('a restored cluster logs the last revision that was restored', () => {
     const context = { ...snapshot.context, identity: own };
     const event = { type: 'xstate.done.actor.installSnapshot' };
     const step = { atMs: 0, snapshot: { ...snapshot, context }, event, effects: [] };
-    return newsTeller()(step as never).map(({ sentence }) => sentence);
+    return clusterEventReporter()(step as never).map(({ sentence }) => sentence);
   };
   expect(told(12)).toEqual([
     expect.stringContaining('(revision 12, taken at 2026-11-21T10:00:00Z): what was written later'),

@@ -3,7 +3,7 @@ import type { InspectedStep } from '../../../../machines/inspect-report.ts';
 import { statePath } from '../../../../machines/state-path.ts';
 import { member, peer, statuses } from '../../../support/builders.ts';
 import { observed, prepared, probed } from '../../../support/chart-run.ts';
-import { askingRun, InspectedRun, suspectingRun } from '../../../support/inspect-example.ts';
+import { InspectedRun, needsOperatorRun, suspectingRun } from '../../../support/inspect-example.ts';
 
 const sinceOf = (run: InspectedRun) =>
   Object.fromEntries(run.report().active.map(({ id, sinceMs }) => [id, sinceMs]));
@@ -85,7 +85,7 @@ describe('the report', () => {
   });
 
   test('says what an operator must do', () => {
-    expect(askingRun().report()).toMatchObject({
+    expect(needsOperatorRun().report()).toMatchObject({
       decision: { kind: 'ask', rule: 'S8' },
       waitingFor: { rule: 'S8', command: expect.stringContaining('Bring the data back') },
     });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { SeenPause } from '../../../../machines/pause-facts.ts';
-import { pauseNews, pauseReport } from '../../../../src/node/reports/pause.ts';
+import { pauseEvents, pauseReport } from '../../../../src/node/reports/pause.ts';
 import { probed, settledVoter } from '../../../support/chart-run.ts';
 
 const pause: SeenPause = { by: 'ann@db1', why: 'moving racks', untilMs: 7_200_000 };
@@ -9,7 +9,7 @@ const minuteMs = 60_000;
 
 test('logs a pause when it begins, every hour, and when it ends', () => {
   const run = settledVoter();
-  const tell = pauseNews();
+  const tell = pauseEvents();
   const told = (atMs: number, probe: Parameters<typeof probed>[0]) =>
     tell({ atMs, snapshot: run.send(probed(probe)).snapshot }).map(({ news }) => news);
   expect(told(0, {})).toEqual([]);
@@ -25,7 +25,7 @@ test('logs a pause when it begins, every hour, and when it ends', () => {
 
 test('the message gives the remaining time, the operator and the reason', () => {
   const { snapshot } = settledVoter().send(probed({ pause }));
-  expect(pauseNews()({ atMs: 0, snapshot })).toMatchObject([
+  expect(pauseEvents()({ atMs: 0, snapshot })).toMatchObject([
     {
       level: 'warn',
       sentence: expect.stringMatching(
@@ -39,7 +39,7 @@ test('the message says that a pause is indefinite, and when it was requested', (
   const at = '2026-12-20T09:00:00.000Z';
   const endless = { ...pause, at, untilMs: null, isEndless: true } as const;
   const { snapshot } = settledVoter().send(probed({ pause: endless }));
-  const [told] = pauseNews()({ atMs: 0, snapshot });
+  const [told] = pauseEvents()({ atMs: 0, snapshot });
   expect(told?.sentence).toBe(
     `the cluster is paused without an end, ordered ${at} by ann@db1 (moving racks): e2d changes nothing in it, and replaces no member, until "e2d cluster resume"`,
   );

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { identityBeside } from '../../../../machines/lifecycle/identity-beside.ts';
+import { shadowIdentity } from '../../../../machines/lifecycle/identity-beside.ts';
 import { anyData } from '../../../../machines/node/facts.ts';
 import { firstStep, nextStep } from '../../../../machines/runtime/step.ts';
 import { shows } from '../../../../src/node/shadow/come-true.ts';
@@ -23,7 +23,7 @@ describe('a shadow’s identity', () => {
     ['the one that it was, where none runs', known, null, { memberId: 'mold' }],
     ['a new node, where none ever ran', null, null, { name: 'node-n1', memberId: null }],
   ])('is %s', (_, remembered, now, expected) => {
-    expect(identityBeside(started, { remembered, seen: now }, () => 'n1')).toMatchObject(expected);
+    expect(shadowIdentity(started, { remembered, seen: now }, () => 'n1')).toMatchObject(expected);
   });
 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { dataKey, metaKey, recordKey } from '../../../../src/backup/catalogue/layout.ts';
-import { StoreKept } from '../../../../src/simulation/checkers/store-kept.ts';
+import { BackupRetentionChecker } from '../../../../src/simulation/checkers/store-kept.ts';
 import { sealed } from '../../../../src/simulation/etcd/keyspace.ts';
 import type { StoredBody } from '../../../../src/simulation/store/stored-snapshot.ts';
 import { securedWorld } from './restored-world.ts';
@@ -11,7 +11,7 @@ import { storeOf, withStore } from './run-world.ts';
 async function watched({ keepAllMs = 10_000 } = {}) {
   const snapshots = withStore.snapshots && { ...withStore.snapshots, keepAllMs };
   const { run, events } = await securedWorld([], snapshots ? { snapshots } : {});
-  const checker = new StoreKept(() => run.world);
+  const checker = new BackupRetentionChecker(() => run.world);
   const said = () => checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
   const entries = storeOf(run.world).entries.filter(isE2dEntry);
   const [newest, older] = entries;

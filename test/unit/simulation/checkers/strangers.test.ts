@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Strangers } from '../../../../src/simulation/checkers/strangers.ts';
-import { startStranger } from '../../../../src/simulation/neighbour.ts';
+import { startUnrelatedEtcd } from '../../../../src/simulation/neighbour.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { answerOf, machineAt, settledWorld } from './run-world.ts';
 
@@ -15,7 +15,7 @@ function sentences(world: World): readonly string[] {
 async function besideStranger() {
   const run = await settledWorld();
   const options = { host: '10.0.8.1', clientUrl, token: 'theirs' };
-  const { clusterId } = startStranger(run.world, options);
+  const { clusterId } = startUnrelatedEtcd(run.world, options);
   await run.pass(5_000);
   return { run, clusterId, endpoint: run.world.etcd.endpoint('10.0.0.1', clientUrl) };
 }

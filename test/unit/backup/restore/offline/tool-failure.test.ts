@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import {
   toolFailure,
-  toolSentence,
+  toolFailureReason,
 } from '../../../../../src/backup/restore/offline/tool-failure.ts';
 
 const end = { code: 1, signal: null, stdout: '' };
@@ -23,7 +23,7 @@ describe('the tool’s error output', () => {
     ['', 'exit code 1'],
     [`Error: ${'x'.repeat(1_000)}`, /^x{199}…$/],
   ])('%j becomes one short message', (stderr, sentence) => {
-    expect(toolSentence({ ...end, stderr })).toMatch(sentence);
+    expect(toolFailureReason({ ...end, stderr })).toMatch(sentence);
   });
 });
 
