@@ -88,7 +88,7 @@ export interface Peer {
    */
   readonly parentLineage?: string;
   /**
-   * The `ancestorMark` of each lineage before the parent. Absent if there is none or none is announced.
+   * The `ancestorMark` of each lineage before the parent. Absent if none is announced.
    */
   readonly kin?: readonly string[];
   /** An operator discarded another lineage in favour of this peer's lineage (S15). */

@@ -166,7 +166,7 @@ function leadsBack(start: Path, end: Path, boxes: readonly Box[]): boolean {
   return false;
 }
 
-/** A brief picture names only events. Guards are in the tooltip; errors and delays have a colour. */
+/** A brief picture names only events. Guards are in the tooltip; colours mark errors and delays. */
 function briefText({ kind, trigger }: ChartTransition): readonly string[] {
   return kind === 'event' ? [trigger] : [];
 }

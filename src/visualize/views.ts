@@ -34,7 +34,7 @@ export function subjectsOf(chart: Chart): readonly Subject[] {
   ];
 }
 
-/** Every child chart has the states `inactive` and `active`. Only the inside of `active` differs. */
+/** Every child chart is `inactive` or `active`. Only the inside of `active` differs. */
 function withoutFrame(root: ChartState): ChartState {
   const isChild = root.initial === `${root.id}.inactive`;
   const active = root.states.find(({ key, states }) => key === 'active' && states.length > 0);

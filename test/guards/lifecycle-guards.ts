@@ -352,7 +352,7 @@ export const lifecycleGuards: readonly Guard[] = [
     without: 'if (elsewhere === undefined) return null;',
     caughtBy: {
       file: 'test/unit/machines/membership/refuse-hazard.test.ts',
-      test: 'stay as they are (relist)',
+      test: 'are not changed on an affected etcd version (relist)',
     },
   },
   {

@@ -181,7 +181,7 @@ export const membershipGuards: readonly Guard[] = [
     file: 'machines/membership/suspicions.ts',
     find: 'if (facts.raft !== null && hasAdvanced(member.id, facts.raft)) return null;',
     without: '',
-    caughtBy: caughtOverTime('never begin against a member that is heard by the leader'),
+    caughtBy: caughtOverTime('are never raised against a member that is heard by the leader'),
   },
   {
     id: 'S11-by-id',
@@ -255,7 +255,7 @@ export const membershipGuards: readonly Guard[] = [
     file: 'machines/membership/suspicions.ts',
     find: 'if (member.id === facts.ownMemberId) return null;',
     without: '',
-    caughtBy: caughtOverTime('never begin against a member that is ourselves'),
+    caughtBy: caughtOverTime('are never raised against a member that is ourselves'),
   },
   {
     id: 'S11-due',

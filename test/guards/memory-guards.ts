@@ -118,7 +118,7 @@ export const memoryGuards: readonly Guard[] = [
     without: 'inDoubt: [',
     caughtBy: {
       file: 'test/unit/machines/backup/candidates.test.ts',
-      test: 'S1: a newer one of which only a part is there may yet come',
+      test: 'S1: a newer partial snapshot is in doubt only if it could be the latest',
     },
   },
 ];

@@ -123,7 +123,7 @@ export const nodeGuards: readonly Guard[] = [
     file: 'machines/member/etcd-region.ts',
     find: "is: 'corrupt-data'",
     without: "is: 'stopped'",
-    caughtBy: caughtBy('that ended corrupt-data leads to active.deciding.surveying'),
+    caughtBy: caughtBy('that exited as corrupt-data leads to active.deciding.surveying'),
   },
   {
     id: 'S3-moved-after-admission',
@@ -133,7 +133,7 @@ export const nodeGuards: readonly Guard[] = [
     file: 'machines/membership/change-results.ts',
     find: "return outcome.kind === 'done';",
     without: 'return outcome !== null;',
-    caughtBy: caughtBy('a change that is refused is planned again from fresh facts'),
+    caughtBy: caughtBy('a change that ends in state refused is planned again from fresh facts'),
   },
   {
     id: 'S3-moved-before-launch',
@@ -184,7 +184,9 @@ export const nodeGuards: readonly Guard[] = [
     file: 'machines/member/status.ts',
     find: 'return isFirst && !hasServed;',
     without: 'return isFirst;',
-    caughtBy: inLooking('S8: nor is one that has served, and ended as damaged'),
+    caughtBy: inLooking(
+      'S8: a plan is not launched again if its etcd served and then exited as damaged',
+    ),
   },
   {
     id: 'S8-told-to-others',
@@ -254,7 +256,7 @@ export const nodeGuards: readonly Guard[] = [
     file: 'machines/membership/change-results.ts',
     find: "return outcome.kind === 'refused';",
     without: 'return outcome === null;',
-    caughtBy: caughtBy('a change that is refused is planned again from fresh facts'),
+    caughtBy: caughtBy('a change that ends in state refused is planned again from fresh facts'),
   },
   {
     id: 'S14-cooldown',
@@ -399,7 +401,7 @@ export const nodeGuards: readonly Guard[] = [
     file: 'machines/node/peers.ts',
     find: "return { answer: { kind: 'silent' } };",
     without: 'return {};',
-    caughtBy: caughtBy('a change that is retrying is planned again from fresh facts'),
+    caughtBy: caughtBy('a change that ends in state retrying is planned again from fresh facts'),
   },
   {
     id: 'S18-removed-meanwhile',

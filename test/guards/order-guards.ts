@@ -91,7 +91,7 @@ export const orderGuards: readonly Guard[] = [
     without: '',
     caughtBy: {
       file: 'test/unit/machines/paths/undo-restore.test.ts',
-      test: 'it does not where another one follows it',
+      test: 'does not revert if another one follows it',
     },
   },
   {

@@ -163,7 +163,7 @@ export const peerGuards: readonly Guard[] = [
     without: 'const flaw = null;',
     caughtBy: {
       file: 'test/unit/machines/lifecycle/plan.test.ts',
-      test: 'S7: is not acknowledged where two members have the same of node ids',
+      test: 'S7: is not acknowledged if two members have identical node ids',
     },
   },
   {
@@ -202,7 +202,7 @@ export const peerGuards: readonly Guard[] = [
     without: 'continue;',
     caughtBy: {
       file: 'test/unit/machines/membership/exchanged-addresses.test.ts',
-      test: 'S12: stays with that one while it is alive there',
+      test: 'S12: cannot be taken over while that member is alive there',
     },
   },
   {

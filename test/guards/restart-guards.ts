@@ -190,7 +190,7 @@ export const restartGuards: readonly Guard[] = [
     file: 'machines/certificates/decisions.ts',
     find: 'if (reading === null || reading.inEtcd === null) return false;',
     without: 'if (reading === null) return false;',
-    caughtBy: inChart('is not asked for while nobody knows what etcd trusts'),
+    caughtBy: inChart('is not requested while nobody knows what etcd trusts'),
   },
   {
     id: 'S14-turn-ends-in-time',

@@ -192,7 +192,7 @@ export const restoreGuards: readonly Guard[] = [
     file: 'machines/backup/retention.ts',
     find: 'earliestMs = Math.min(earliestMs, timeMs);',
     without: 'earliestMs = timeMs;',
-    caughtBy: inCatalogue('retention', 'on a node that takes every other one, ahead'),
+    caughtBy: inCatalogue('retention', 'on a node that takes every second snapshot, ahead'),
   },
   {
     id: 'S6-two-wrong-clocks',

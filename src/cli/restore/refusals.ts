@@ -2,7 +2,7 @@ import { joinWithAnd } from '../../../machines/in-series.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
-/** The requests that `e2d restore` can make, depending on the node's state. See `OperatorRestoreRequest`. */
+/** The requests that `e2d restore` can make, depending on the node's state. */
 export type RestoreMode = 'approve' | 'goBack' | 'rebuild';
 
 /**

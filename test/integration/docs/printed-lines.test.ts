@@ -203,7 +203,7 @@ describe.skipIf(partitionBlocker() !== null)(
           printed('docs/runbooks.md: The database is full'),
           printed('docs/runbooks.md: The database is full, 2'),
           'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
-          // While gossip still shows one of them as alive, "e2d recover" correctly proposes nothing.
+          // While gossip shows one of them as alive, "e2d recover" correctly proposes nothing.
           `until [ "$(e2d status --json | grep -o '"liveness": *"failed"' | wc -l)" = 2 ]; do sleep 1; done`,
           printed('docs/runbooks.md: Majority lost for good'),
           start(5),
