@@ -26,13 +26,20 @@ export function launchRequest(context: MemberContext): EffectInput<'launchEtcd'>
     name: identity.name,
     premise: data.kind === 'readable' ? 'data' : 'no-data',
     ...joinedMeanwhile(context),
-    ...(failedStarts === 0
-      ? ofDecision(context)
-      : because(
-          'S9',
-          `etcd ended (${context.lastExit?.sentence ?? 'before it started'}), and its data is here`,
-        )),
+    ...launchReason(context),
   };
+}
+
+function launchReason(context: MemberContext): ReturnType<typeof because> {
+  const { failedStarts, lastExit, restart, data } = context;
+  if (failedStarts > 0) {
+    const exit = lastExit?.sentence ?? 'before it started';
+    return because('S9', `etcd ended (${exit}), and its data is here`);
+  }
+  // A planned restart makes no new decision, so the last decision does not explain it.
+  return restart.turn?.isUsed && data.kind === 'readable'
+    ? because('S14', 'etcd was stopped for a planned restart, and starts again with its data')
+    : ofDecision(context);
 }
 
 /** Returns how to reach the cluster if this member joins during an upgrade or a downgrade. */

@@ -12,11 +12,12 @@ export function expectIntendedChange(
   id: string,
   run: ChartRun,
   asOlderRelease: (entries: readonly Entry[]) => readonly Entry[],
+  olderRevision = 0,
 ): void {
   const recorded = new RecordedRun('a', run.context.settings);
   for (const event of run.events) recorded.send(event);
   const entries = asOlderRelease(recorded.entries).map((one, at) => ({ ...one, seq: at + 1 }));
-  const [older, current] = [0, decisionRevision].map((revision) => {
+  const [older, current] = [olderRevision, decisionRevision].map((revision) => {
     const replay = new RunReplay();
     const header = { ...recorded.header, decisionRevision: revision };
     for (const entry of entries) replay.take(header, entry, { compare: true });

@@ -1,3 +1,4 @@
+import { ofDecision } from '../../../machines/runtime/effect-input.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { timerEvent } from '../../../machines/runtime/timers.ts';
@@ -85,6 +86,20 @@ export const intendedChanges: readonly IntendedChange[] = [
       return {
         ...step,
         effects: step.effects.map((one) => (one === stop ? { ...stop, input } : one)),
+      };
+    },
+  },
+  {
+    id: 'restart-rule',
+    revision: 2,
+    reason: 'The launch of etcd in a planned restart now cites rule S14, not the last decision.',
+    undo: (step) => {
+      const launch = started(step, 'launchEtcd');
+      if (launch === null || reasonOf(launch)?.rule !== 'S14') return null;
+      const input = { ...Object(launch.input), ...ofDecision(step.snapshot.context) };
+      return {
+        ...step,
+        effects: step.effects.map((one) => (one === launch ? { ...launch, input } : one)),
       };
     },
   },

@@ -5,6 +5,7 @@ import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
 import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
 import { restartsUnderWay } from '../../../../machines/rolling-restart/progress.ts';
+import { ofDecision } from '../../../../machines/runtime/effect-input.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 import { expectIntendedChange, replacing } from '../../../support/intended-change.ts';
@@ -54,6 +55,19 @@ describe('S25: cluster-wide etcd settings', () => {
   test('need a restart, for which a member requests the restart lock', () => {
     const run = leader({ settingsMark: mark });
     expect(run.input('takeTurn').reason.sentence).toContain('by an operator’s order');
+  });
+
+  test('restart etcd with the restart as the reason, not the decision at start-up', () => {
+    const run = leader({ settingsMark: mark });
+    run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 });
+    run.done('handOverLeadership', { moved: false }, 'handOverBeforeRestart');
+    run.done('stopEtcd', null, 'endBeforeRestart');
+    const { reason } = run.input('launchEtcd');
+    expect(reason).toEqual({ rule: 'S14', sentence: expect.stringContaining('planned restart') });
+    const older = JSON.stringify(ofDecision(run.context).reason);
+    for (const revision of [0, 1]) {
+      expectIntendedChange('restart-rule', run, replacing(JSON.stringify(reason), older), revision);
+    }
   });
 
   test('are applied on the leader last', () => {
