@@ -4,12 +4,13 @@ import type { HostEnvironment } from '../config/host-environment.ts';
 import { listenerNames, reachableAddresses, seedHosts } from '../config/hosts.ts';
 import { type CommandLine, loadConfig, loadValues } from '../config/load-config.ts';
 import type { NodeConfig } from '../config/node-config.ts';
+import type { TlsUse } from '../config/tls-files.ts';
 import type { AskSource } from '../discovery/own-address.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
 import { hostOf } from '../runtime/host-of.ts';
 
-export interface LoadingOptions {
+export interface LoadingOptions extends TlsUse {
   readonly ask?: AskSource;
   /** Whether a member waits for the address that its peers know, if this machine lacks it. */
   readonly awaitsKnown?: boolean;
@@ -25,9 +26,9 @@ export interface LoadingOptions {
 export async function loadNodeConfig(
   flags: CommandLine,
   environment: HostEnvironment,
-  { ask, awaitsKnown = false }: LoadingOptions = {},
+  { ask, awaitsKnown = false, ...use }: LoadingOptions = {},
 ): Promise<NodeConfig> {
-  const config = await loadConfig(flags, environment);
+  const config = await loadConfig(flags, environment, use);
   if (config.requiredSize === 1) return config;
   const values = await loadValues({ help: 'e2d run --help', flags }, environment);
   const named = (values['bootstrap-addrs'] ?? []).map(({ host }) => host);
@@ -39,6 +40,7 @@ export async function loadNodeConfig(
     loadConfig(
       { ...flags, given: [...flags.given, { option: 'host', origin, text }] },
       environment,
+      use,
     );
   const known = await knownHosts(config);
   const [first] = known;

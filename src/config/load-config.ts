@@ -16,7 +16,7 @@ import { checkDiscoveryHasSize, checkRules } from './rules.ts';
 import { withScheduleInterval } from './schedule.ts';
 import { asShadow, checkShadow, valuesOfShadow } from './shadow.ts';
 import { decideSnapshots } from './snapshot-config.ts';
-import { decideTls, reportUnreadable } from './tls-files.ts';
+import { decideTls, reportUnreadable, type TlsUse } from './tls-files.ts';
 import type { Origins } from './values.ts';
 import { called, readValues } from './values.ts';
 import { fromVariables } from './variables.ts';
@@ -34,6 +34,7 @@ export interface CommandLine extends Findings {
 export async function loadConfig(
   commandLine: CommandLine,
   environment: HostEnvironment,
+  use: TlsUse = {},
 ): Promise<NodeConfig> {
   const findings = openFindings(commandLine);
   const { values, origins } = await gather(commandLine.given, environment, {
@@ -44,7 +45,7 @@ export async function loadConfig(
   if (findings.missing.length > 0) throwOnConfigProblems(findings, help);
   const misspelt = [...findings.warnings];
   checkRules(values, origins, findings);
-  const security = decideTls(values, origins, { environment, findings });
+  const security = decideTls(values, origins, { ...use, environment, findings });
   const snapshots = await withScheduleInterval(
     decideSnapshots(values, environment),
     origins,

@@ -31,10 +31,15 @@ export interface TlsDecision {
   readonly caKeyFile: string | null;
 }
 
+export interface TlsUse {
+  /** True for a command that only connects to etcd. It needs no server or peer certificate. */
+  readonly isClientOnly?: boolean;
+}
+
 export function decideTls(
   values: OptionValues,
   origins: Origins,
-  options: { readonly environment: HostEnvironment; readonly findings: OpenFindings },
+  options: TlsUse & { readonly environment: HostEnvironment; readonly findings: OpenFindings },
 ): TlsDecision {
   const { environment, findings } = options;
   const paths = new Map<FileOption, string>();
@@ -45,12 +50,13 @@ export function decideTls(
     paths.set(option, path);
     reportUnreadable(called(option, origins), path, options);
   }
-  reportMissing(paths, origins, findings);
+  const standIn = options.isClientOnly ? pair(paths, 'client') : undefined;
+  reportMissing({ paths, origins, findings }, standIn === undefined);
   reportMigration(values, { paths, origins, findings });
   reportClientAuth(values, { paths, origins, findings });
   const caCertFile = paths.get('ca-cert');
-  const server = pair(paths, 'server');
-  const peer = pair(paths, 'peer');
+  const server = pair(paths, 'server') ?? standIn;
+  const peer = pair(paths, 'peer') ?? standIn;
   const complete = caCertFile !== undefined && server !== undefined && peer !== undefined;
   return {
     tls: complete
@@ -84,7 +90,11 @@ export function reportUnreadable(
 }
 
 /** Client and peer TLS must be configured together. With only half, etcd could not reach itself. */
-function reportMissing(paths: Paths, origins: Origins, { problems }: OpenFindings): void {
+function reportMissing(
+  { paths, origins, findings }: { paths: Paths; origins: Origins; findings: OpenFindings },
+  needsEtcdCertificates: boolean,
+): void {
+  const { problems } = findings;
   const [first] = asksForTls.filter((option) => paths.has(option));
   if (first === undefined) return;
   for (const role of ['server', 'peer', 'client'] as const) {
@@ -97,6 +107,7 @@ function reportMissing(paths: Paths, origins: Origins, { problems }: OpenFinding
   if (!paths.has('ca-cert')) {
     problems.push(`${asker} --ca-cert: nobody could be told from a stranger.`);
   }
+  if (!needsEtcdCertificates) return;
   if (!paths.has('server-cert') && !paths.has('server-key')) {
     problems.push(
       `${asker} --server-cert and --server-key: etcd could show nothing to its clients.`,

@@ -5,6 +5,7 @@ import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { snapshotOptionNames } from '../../config/snapshot-options.ts';
+import type { TlsUse } from '../../config/tls-files.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointTls } from '../../etcd/client/connection.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
@@ -36,6 +37,7 @@ export async function nodeConfigOf(
 async function loadLocalNodeConfig(
   { flags }: Pick<Invocation, 'flags'>,
   { values, environment }: Session,
+  use: TlsUse = {},
 ): Promise<NodeConfig> {
   const needsSeeds = values['required-cluster-size'] > 1 && values['bootstrap-addrs'] === undefined;
   const hasStore = values['snapshot-backup-url'] !== undefined;
@@ -46,6 +48,7 @@ async function loadLocalNodeConfig(
   const config = await loadNodeConfig(
     { ...flags, given: needsSeeds ? [...given, seeds] : given },
     environment,
+    use,
   );
   const isTold = flags.given.some(({ option }) => ['host', 'client-addr'].includes(option));
   const running = isTold ? null : await askLocalStatus(config.stateDir);
@@ -132,7 +135,9 @@ interface Way {
 }
 
 async function localEtcdAccess(invocation: Invocation, session: Session): Promise<Way> {
-  const { stateDir, tls, urls } = await loadLocalNodeConfig(invocation, session);
+  const { stateDir, tls, urls } = await loadLocalNodeConfig(invocation, session, {
+    isClientOnly: true,
+  });
   await checkClientTls(tls, systemClock.wallTime());
   return {
     url: urls.clientAdvertise,
