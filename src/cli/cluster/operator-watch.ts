@@ -85,6 +85,6 @@ export function unmanagedMember(report: StatusReport | null, leaving?: string): 
   if (names.length === 0) return null;
   return blocker(
     `e2d does not run on ${names.join(', ')}, or is unreachable.`,
-    'Start e2d there ("e2d adopt" if something else manages that etcd), or replace the machine.',
+    'Start e2d there, or replace the machine. If something else manages that etcd, run "e2d adopt" there.',
   );
 }

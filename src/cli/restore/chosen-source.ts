@@ -43,7 +43,7 @@ function proposed({ best, unfathomed, sources }: RankedSources, withOwnData: str
   if (unfathomed.length > 0) {
     throw refused(
       `${describeUnknownData(unfathomed)}: it may be more than all that is known.`,
-      `Wait until its etcd answers, or see there what "e2d status" says; or go on all the same with what is here: "${withOwnData}", or with a snapshot: --source ID.`,
+      `Wait until its etcd answers, or run "e2d status" there for the cause; or go on all the same with what is here: "${withOwnData}", or with a snapshot: --source ID.`,
     );
   }
   if (best === null) {

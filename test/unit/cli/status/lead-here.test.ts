@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { unmanagedMember } from '../../../../src/cli/cluster/operator-watch.ts';
 import { commands } from '../../../../src/cli/commands.ts';
 import {
   addNodeFlags,
@@ -109,6 +110,11 @@ test('a command for another node gets the cluster name, but no local directory',
       `"e2d status --cluster-name events --json" ${place}`,
     );
   }
+});
+
+test('the advice for a member without e2d does not get the config file of this node', () => {
+  const remedy = unmanagedMember({ ...degraded, peers: [] })?.remedy ?? '';
+  expect(shown(remedy, ['config', 'n1.yaml'])).toContain('"e2d adopt"');
 });
 
 test('the default config file is not added, because every command reads it', () => {
