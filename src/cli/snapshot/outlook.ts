@@ -31,8 +31,14 @@ export function backupSentence({ snapshots }: Pick<Told, 'snapshots'>): string |
 function healthInWords(health: BackupHealthReport): string {
   const { behindMs, limitMs, restorableRevision: revision, checkedAgoMs } = health;
   if (behindMs === null) return 'not known yet';
-  const checked = checkedAgoMs < 1_000 ? '' : `, checked ${formatAge(checkedAgoMs)} ago`;
-  if (revision !== null && behindMs === 0) return `up to date (revision ${revision}${checked})`;
+  const ago = checkedAgoMs < 1_000 ? null : `${formatAge(checkedAgoMs)} ago`;
+  if (revision !== null && behindMs === 0) {
+    // S24: the verdict is as old as this node's last read of the backup store.
+    return ago === null
+      ? `up to date (revision ${revision})`
+      : `was up to date ${ago} (revision ${revision}); this node has not checked newer writes yet`;
+  }
+  const checked = ago === null ? '' : `, checked ${ago}`;
   const reach =
     revision === null ? 'nothing is restorable' : `restorable up to revision ${revision}`;
   const verdict = behindMs > limitMs ? 'UNHEALTHY, ' : '';

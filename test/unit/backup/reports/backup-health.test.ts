@@ -122,6 +122,17 @@ test('a follower reports its last reading, and the lag grows once reads fail or 
   expect(snapshotWarnings(shown())).toHaveLength(1);
 });
 
+test('S24: a follower does not call the backup up to date after writes that it has not checked', () => {
+  const { at, reads, shown } = node({ leaderId: 'mb' });
+  reads(900);
+  at(50, 900);
+  expect(backupSentence({ snapshots: shown() })).toBe('up to date (revision 900)');
+  at(50, 924);
+  expect(backupSentence({ snapshots: shown() })).toBe(
+    'was up to date 50s ago (revision 900); this node has not checked newer writes yet',
+  );
+});
+
 test('a follower reads the backup store more often before the limit is reached', () => {
   const { at, reads, readOften } = node({ leaderId: 'mb' });
   at(5, 901);
