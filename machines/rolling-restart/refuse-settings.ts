@@ -31,9 +31,12 @@ export function refuseSettings(flags: EtcdSettings['flags']): string | null {
   if (own !== undefined) {
     return `etcd's --${own} differs from machine to machine; use --etcd-extra-args there`;
   }
-  const tooLow = Object.keys(least).find(
-    (flag) => flag in flags && !(Number(flags[flag]) >= Number(least[flag])),
-  );
+  const limited = Object.keys(least).filter((flag) => flag in flags);
+  const malformed = limited.find((flag) => Number.isNaN(Number(flags[flag])));
+  if (malformed !== undefined) {
+    return `etcd's --${malformed} must be a number, not ${JSON.stringify(flags[malformed])}`;
+  }
+  const tooLow = limited.find((flag) => Number(flags[flag]) < Number(least[flag]));
   if (tooLow !== undefined) {
     return `e2d needs an etcd with --${tooLow}=${least[tooLow]} or more`;
   }

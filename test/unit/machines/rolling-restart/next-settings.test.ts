@@ -84,6 +84,7 @@ describe('settings are refused', () => {
     [{ 'heartbeat-interval': '1s' }, 'numbers of milliseconds'],
     [{ 'max-request-bytes': '512' }, '262144 or more'],
     [{ 'max-txn-ops': '1' }, '64 or more'],
+    [{ 'max-txn-ops': 'abc' }, '--max-txn-ops must be a number, not "abc"'],
     [{ 'listen-metrics-urls': 'http://10.0.0.5:9000' }, 'from machine to machine'],
   ])('%j', (flags, why) => {
     expect(refuseSettings(flags)).toContain(why);
