@@ -38,7 +38,7 @@ test.each<[string, Readonly<Record<string, string>>]>([
     };
     const loaded = [null, config, late];
     const reload = async () => loaded.shift() ?? null;
-    // This timeout only guards against a hang. Loading the gossip modules is slow on a busy machine.
+    // This timeout only stops a hang. Loading the gossip modules is slow on a busy machine.
     const signal = AbortSignal.timeout(300_000);
     const log = createLog({ level: 'fatal', format: 'json' });
     const troubles: string[] = [];
