@@ -40,3 +40,11 @@ function regionsOf(text: string): readonly string[] {
   }
   return [...regions, text.slice(start)];
 }
+
+/** Returns the innermost states that a step entered, without the usual `active.running` prefix. */
+export function enteredStates(from: string, to: string): readonly string[] {
+  const before = new Set(leavesOf(from));
+  return leavesOf(to)
+    .filter((leaf) => !before.has(leaf))
+    .map((leaf) => leaf.replace(/^active\.(running\.)?/, ''));
+}

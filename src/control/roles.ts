@@ -66,8 +66,9 @@ export function mayCall(caller: Caller, method: string): ErrorAnswer | null {
 export function noRole(certificate: Pick<DetailedPeerCertificate, 'subject'>): ErrorAnswer {
   return refusal(`the certificate of ${nameOf(certificate)} gives no role`, {
     remedy:
-      `Ask with a client certificate whose organization (O) is ${organizations.viewer} ` +
-      `(to look) or ${organizations.operator} (to do everything).`,
+      `Use a client certificate whose organization (O) is ${organizations.viewer} (read-only) ` +
+      `or ${organizations.operator}. Create one with ` +
+      '"e2d pki issue --profile client --name me --role viewer".',
     code: 'E2D_CONTROL_DENIED',
   });
 }

@@ -28,7 +28,8 @@ export class E2dError extends Error {
 /** Returns the message of any thrown value, followed by its remedy if it has one. */
 export function textWithRemedy(thrown: unknown): string {
   const remedy = thrown instanceof E2dError ? thrown.remedy : undefined;
-  return remedy === undefined ? textOf(thrown) : `${textOf(thrown)} ${remedy}`;
+  const text = textOf(thrown);
+  return remedy === undefined ? text : `${text}${/[.!?]\W*$/.test(text) ? '' : '.'} ${remedy}`;
 }
 
 /** Returns the message of anything thrown, for use in a sentence; never a stack trace. */

@@ -37,8 +37,8 @@ export interface ChartDescription {
   readonly pictures: readonly PictureDescription[];
   /** The text of each safety rule, by rule id. */
   readonly rules: Readonly<Record<string, string>>;
-  /** Set if the page shows the incident bundle at `/bundle` instead of a running node. */
-  readonly bundleName?: string;
+  /** The names of the files to show instead of a running node. File N is at `/recorded-N`. */
+  readonly recordedFiles?: readonly string[];
 }
 
 export interface StateDescription {

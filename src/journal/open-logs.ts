@@ -2,7 +2,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { Entry, Header } from './entry.ts';
-import { type LogSource, sourceName } from './log-bytes.ts';
+import { bytesOf, type LogSource, sourceName } from './log-bytes.ts';
 import { type LogNote, type ReadOptions, readLog, UnfinishedSegment } from './read-log.ts';
 import { parseSegmentName } from './segment-name.ts';
 import { systemFailure } from './system-failure.ts';
@@ -48,13 +48,37 @@ export async function openLogs(
     }
     const segments = runs.get(header.run) ?? [];
     const twin = segments.find((other) => other.header.segment === header.segment);
-    if (twin === undefined) runs.set(header.run, [...segments, { file, source, header }]);
-    else options.onNote?.(twiceNote(file, twin.file));
+    const found = { file, source, header };
+    const kept = twin === undefined ? found : await longerCopy(twin, found, options);
+    runs.set(header.run, [...segments.filter((other) => other !== twin), kept]);
   }
   if (runs.size === 0 && unfinished[0] !== undefined) throw unfinished[0];
   return [...runs.values()]
     .map((segments) => recordedRun(segments, options))
     .sort((a, b) => Date.parse(a.header.begunAt) - Date.parse(b.header.begunAt));
+}
+
+/** A segment only grows, so its longer copy contains the shorter one. The first wins a tie. */
+async function longerCopy(
+  first: RecordedSegment,
+  second: RecordedSegment,
+  { onNote }: ReadOptions,
+): Promise<RecordedSegment> {
+  const isSecondLonger = (await readableBytes(second)) > (await readableBytes(first));
+  const [kept, other] = isSecondLonger ? [second, first] : [first, second];
+  onNote?.(twiceNote(other.file, kept.file));
+  return kept;
+}
+
+/** Returns the uncompressed size, or 0 for a copy that cannot be read to its end. */
+async function readableBytes({ source }: RecordedSegment): Promise<number> {
+  let size = 0;
+  try {
+    for await (const chunk of bytesOf(source)) size += chunk.length;
+    return size;
+  } catch {
+    return 0;
+  }
 }
 
 function recordedRun(found: readonly RecordedSegment[], options: ReadOptions): RecordedRun {

@@ -60,9 +60,13 @@ interface ResolvedTransition {
   readonly meta?: unknown;
 }
 
-function readTransitions(node: AnyStateNode): readonly ChartTransition[] {
-  const onEvents: readonly ResolvedTransition[] = [...node.transitions.values()].flat();
-  const always: readonly ResolvedTransition[] = node.always ?? [];
+/** Returns XState's own objects for a state's transitions, the eventless ones first. */
+export function resolvedTransitions(node: AnyStateNode): readonly ResolvedTransition[] {
+  return [...(node.always ?? []), ...[...node.transitions.values()].flat()];
+}
+
+/** Describes each of the `resolvedTransitions`, in the same order. */
+export function readTransitions(node: AnyStateNode): readonly ChartTransition[] {
   const actors = new Map(node.invoke.map(({ id, src }) => [id, src]));
   const read = (transition: ResolvedTransition, trigger: Trigger): ChartTransition => ({
     source: idOf(node),
@@ -74,10 +78,10 @@ function readTransitions(node: AnyStateNode): readonly ChartTransition[] {
     rules: rulesOf(transition.meta),
     description: transition.description?.replace(/\s+/g, ' ').trim() ?? null,
   });
-  return [
-    ...always.map((one) => read(one, { kind: 'always', trigger: 'always' })),
-    ...onEvents.map((one) => read(one, triggerOf(one.eventType, node.id, actors))),
-  ];
+  const always: Trigger = { kind: 'always', trigger: 'always' };
+  return resolvedTransitions(node).map((one) =>
+    read(one, one.eventType === '' ? always : triggerOf(one.eventType, node.id, actors)),
+  );
 }
 
 interface Trigger {

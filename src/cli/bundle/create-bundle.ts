@@ -10,6 +10,7 @@ import type { Invocation } from '../command.ts';
 import { countOf, formatSize } from '../output/amounts.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
+import { certificateProblems } from './certificate-flags.ts';
 import { localPart } from './local-part.ts';
 import { withSegments } from './node-part.ts';
 import { withPeers } from './peer-parts.ts';
@@ -54,6 +55,8 @@ async function collect(invocation: Invocation, sinceMs: number): Promise<readonl
   const { command, flags } = invocation;
   const environment = thisMachine();
   const values = await loadValues({ help: helpOf(command), flags }, environment);
+  const problems = await certificateProblems(invocation, values);
+  if (problems.length > 0) throw badConfig({ ...flags, problems }, helpOf(command));
   const node = await nodeAddressOf(invocation, values, environment);
   const options = { sinceMs, timeoutMs: Number(ownFlag('timeout', invocation)) };
   const first =
@@ -68,14 +71,19 @@ async function collect(invocation: Invocation, sinceMs: number): Promise<readonl
 function refuseWrongFlags(invocation: Invocation): void {
   const { command, flags } = invocation;
   const format = String(ownFlag('format', invocation));
+  const isGiven = (name: string) => flags.given.some(({ option }) => option === name);
   const conflicts = [
     ...['watch', 'web'].filter((name) => isOn(name, invocation)),
+    ...['chart', 'port'].filter(isGiven),
     ...(/^(mermaid|dot|svg)$/.test(format) ? [`format ${format}`] : []),
   ];
   const problems = flags.problems.concat(
-    flags.given.some(({ option }) => option === 'bundle')
+    isGiven('bundle')
       ? conflicts.map((flag) => `--bundle writes a file, and cannot be used with --${flag}.`)
       : ['--since, --peers and --force need --bundle FILE.'],
+    flags.given.findLast(({ option }) => option === 'bundle')?.text === '-'
+      ? ['--bundle cannot write to standard output. Pass a file name.']
+      : [],
   );
   if (problems.length > 0) throw badConfig({ ...flags, problems }, helpOf(command));
 }

@@ -5,6 +5,7 @@ import {
   bundleLimits,
   readBundle,
   startsAsBundle,
+  UnknownBundleVersion,
 } from '../../inspect-page/page/bundle-format.ts';
 import { bytesOf, type LogSource } from '../../journal/log-bytes.ts';
 
@@ -27,7 +28,7 @@ export async function openBundles(paths: readonly string[]) {
 }
 
 /** Returns null if the file is not a bundle. Throws `E2D_BUNDLE_INVALID`. */
-export async function openBundle(path: string): Promise<OpenBundle | null> {
+async function openBundle(path: string): Promise<OpenBundle | null> {
   const info = await stat(path).catch(() => null);
   if (!info?.isFile() || !(await startsAsBundle(bytesOf(path)))) return null;
   const code = 'E2D_BUNDLE_INVALID';
@@ -37,6 +38,10 @@ export async function openBundle(path: string): Promise<OpenBundle | null> {
     throw new E2dError(`Cannot open the bundle ${path}: ${reason}.`, { code });
   }
   const bundle = await readBundle(path, bytesOf(path)).catch((cause: unknown) => {
+    if (cause instanceof Error && cause.cause instanceof UnknownBundleVersion) {
+      const remedy = 'Open it with a newer e2d, such as the one that collected it.';
+      throw new E2dError(cause.message, { code, cause, remedy });
+    }
     throw new E2dError(textOf(cause), { code, cause });
   });
   return { ...bundle, path };

@@ -57,9 +57,11 @@ async function askPeer({ name, host, port }: Peer, first: NodePart, options: Pee
   const { 'client-cert': certificate, 'client-key': key } = options.values;
   const ca = options.values['ca-cert'] ?? settingsIn(first.config).tls?.caCertFile;
   if (ca === undefined || certificate === undefined || key === undefined) {
+    const files = { '--ca-cert': ca, '--client-cert': certificate, '--client-key': key };
+    const absent = Object.entries(files).flatMap(([flag, file]) => (file ? [] : flag));
+    const flags = new Intl.ListFormat('en-GB').format(absent);
     return missing(
-      'the admin API needs a certificate of e2d:viewers or e2d:operators. ' +
-        'Pass --ca-cert, --client-cert and --client-key.',
+      `the admin API needs a certificate of e2d:viewers or e2d:operators. Pass ${flags}.`,
     );
   }
   try {

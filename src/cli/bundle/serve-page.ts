@@ -1,34 +1,41 @@
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { badConfig } from '../../config/bad-config.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { openLogs } from '../../journal/open-logs.ts';
 import type { Invocation } from '../command.ts';
-import { serveInspection } from '../inspect/web.ts';
+import { type RecordedFile, serveInspection } from '../inspect/web.ts';
 import { helpOf, ownFlag, refuseBadFlags } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
-import { openBundle } from './open-bundles.ts';
+import { openBundles } from './open-bundles.ts';
 
-/** Runs `e2d replay --web FILE`, which needs no running node. */
-export async function serveBundlePage(invocation: Invocation): Promise<number> {
+/** Runs `e2d replay --web FILE...`, which needs no running node. */
+export async function serveReplayPage(invocation: Invocation): Promise<number> {
   const { command, flags, args, terminal } = invocation;
   refuseBadFlags(invocation);
   const refuse = (problem: string) => badConfig({ ...flags, problems: [problem] }, helpOf(command));
   const other = flags.given.find(({ option }) => !/^(web|port|verbose)$/.test(option));
   if (other !== undefined) throw refuse(`--web cannot be used with --${other.option}.`);
-  const [path] = args;
-  if (path === undefined || args.length > 1) throw refuse('--web takes one incident bundle.');
-  if ((await openBundle(path)) === null) {
-    throw new E2dError(`Cannot open ${path}: it is missing, unreadable or not a bundle.`, {
-      code: 'E2D_BUNDLE_INVALID',
-    });
-  }
-  const bundle = { name: basename(path), content: await readFile(path) };
+  if (args.length === 0) throw refuse('--web needs a bundle, an event log or a directory of logs.');
+  const recorded = await readRecordedFiles(args);
   const { stop, release } = listenForStop();
   return serveInspection({
-    ask: () => Promise.reject(new Error('This page shows a bundle, not a running node.')),
-    bundle,
+    ask: () => Promise.reject(new Error('This page shows recorded logs, not a running node.')),
+    recorded,
     port: Number(ownFlag('port', invocation) ?? 0),
     terminal,
     signal: stop.orderly,
   }).finally(release);
+}
+
+/** Reads the bundles and event log segments at the paths. Throws if one of them is neither. */
+export async function readRecordedFiles(paths: readonly string[]): Promise<RecordedFile[]> {
+  const { bundles, sources } = await openBundles(paths);
+  const runs = await openLogs(sources.filter((source) => typeof source === 'string'));
+  const files = [
+    ...bundles.map(({ path }) => path),
+    ...runs.flatMap(({ segments }) => segments.map(({ file }) => file)),
+  ];
+  return Promise.all(
+    files.map(async (path) => ({ name: basename(path), content: await readFile(path) })),
+  );
 }

@@ -1,16 +1,14 @@
 import { formatDuration } from '../../config/durations.ts';
 import { harmless } from '../../errors/shown.ts';
-import { etcdLogText } from '../../inspect-page/page/bundle-format.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
 import { chunked } from '../replay/output.ts';
 import { type RunVerdict, replayTimeline } from '../replay/pass.ts';
 import { isTransition, stateLines } from '../replay/states.ts';
 import { verdictLines } from '../replay/verdict.ts';
 import type { Answering } from '../replay/views.ts';
+import { EtcdWarnings } from './etcd-warnings.ts';
 import type { OpenBundle } from './open-bundles.ts';
 import { nodeLines } from './summary.ts';
-
-const shownLevels = /^(warn|error|d?panic|fatal)$/;
 
 /** Prints what the bundles hold, every node's transitions and etcd warnings, and the verdicts. */
 export async function showTimeline(
@@ -20,13 +18,11 @@ export async function showTimeline(
   const lines = chunked(out);
   for (const line of bundles.flatMap(summaryLines)) lines.add(line);
   const stateLine = stateLines(timeline.runs, null);
-  const pending = etcdWarnings(bundles);
+  const warnings = new EtcdWarnings(bundles);
   let isInRange = from === undefined;
   const addWarningsUntil = (wallMs: number) => {
-    for (let next = pending.at(-1); next && next.wallMs <= wallMs; next = pending.at(-1)) {
-      if (isInRange) lines.add(next.text);
-      pending.pop();
-    }
+    if (!isInRange) warnings.dropUntil(wallMs);
+    for (const line of warnings.takeUntil(wallMs)) lines.add(line);
     isInRange = true;
   };
   const visit = (instant: Instant, _: unknown, before: string | null) => {
@@ -59,20 +55,4 @@ function summaryLines({ path, header, nodes }: OpenBundle): readonly string[] {
     "Times are UTC by each node's own clock, so close entries of two nodes can be out of order.",
     '',
   ];
-}
-
-/** Newest first. */
-function etcdWarnings(bundles: readonly OpenBundle[]) {
-  const warnings = bundles
-    .flatMap(({ nodes }) => nodes)
-    .flatMap(({ name, etcdLog }) =>
-      etcdLog.flatMap((line) => {
-        if (line.ts === null || !shownLevels.test(line.level)) return [];
-        const { caller: _, stacktrace: __, ...fields } = line.fields;
-        const time = new Date(line.ts);
-        const text = `${time.toISOString()} ${name} etcd ${etcdLogText({ ...line, fields })}`;
-        return [{ wallMs: time.getTime(), text: harmless(text) }];
-      }),
-    );
-  return warnings.sort((a, b) => a.wallMs - b.wallMs).reverse();
 }

@@ -5,7 +5,7 @@ import type {
 } from '../../../machines/inspect-report.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import { rules } from '../../../machines/rules.ts';
-import { leavesOf } from '../../../machines/state-path.ts';
+import { changedStates, shortStateId } from '../../journal/replay/state-paths.ts';
 import { backupSentence, snapshotSentences } from '../snapshot/outlook.ts';
 import { ageText } from './screen.ts';
 
@@ -76,7 +76,7 @@ function isNews({ from, to, effects, decision }: InspectedStep): boolean {
  * nothing else happened.
  */
 function happened({ from, to, effects, decision }: InspectedStep): string {
-  const entered = enteredStates(from, to);
+  const entered = changedStates(from, to).entered.map(shortStateId);
   const asked = effects.flatMap(({ id, reason }) =>
     reason === null ? [] : [`${id} (${reason.rule})`],
   );
@@ -87,14 +87,6 @@ function happened({ from, to, effects, decision }: InspectedStep): string {
   ];
   if (parts.length > 0) return parts.join('; ');
   return effects.length === 0 ? `→ ${to}` : `begins ${effects.map(({ id }) => id).join(', ')}`;
-}
-
-/** Returns the innermost states that a step entered, without the usual `active.running` prefix. */
-export function enteredStates(from: string, to: string): readonly string[] {
-  const before = new Set(leavesOf(from));
-  return leavesOf(to)
-    .filter((leaf) => !before.has(leaf))
-    .map((leaf) => leaf.replace(/^active\.(running\.)?/, ''));
 }
 
 export function recordingText({ state, file, problem }: RecordingReport): string {

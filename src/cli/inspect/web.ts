@@ -16,10 +16,16 @@ import type { Terminal } from '../output/terminal.ts';
 import { backupSentence, snapshotSentences } from '../snapshot/outlook.ts';
 import { headline } from '../status/cluster-words.ts';
 
+/** An incident bundle or an event log segment. */
+export interface RecordedFile {
+  readonly name: string;
+  readonly content: Uint8Array;
+}
+
 export interface Inspection {
   readonly ask: (...options: Parameters<AskReport>) => Promise<InspectReport>;
-  /** An incident bundle to show instead of a running node. */
-  readonly bundle?: { readonly name: string; readonly content: Uint8Array };
+  /** Files to show instead of a running node. */
+  readonly recorded?: readonly RecordedFile[];
   /** 0 lets the system choose a free port. */
   readonly port: number;
   readonly terminal: Terminal;
@@ -32,11 +38,11 @@ export interface Inspection {
  * `E2D_PORT_TAKEN` and `E2D_PAGE_SERVER`.
  */
 export async function serveInspection(inspection: Inspection): Promise<number> {
-  const { ask, bundle, port, terminal, signal } = inspection;
+  const { ask, recorded = [], port, terminal, signal } = inspection;
   if (signal.aborted) return 0;
-  const files = new Map([...(await readPageFiles()), ...(await chartFiles(bundle?.name))]);
-  if (bundle !== undefined) {
-    files.set('/bundle', { type: 'application/octet-stream', body: bundle.content });
+  const files = new Map([...(await readPageFiles()), ...(await chartFiles(recorded))]);
+  for (const [index, { content }] of recorded.entries()) {
+    files.set(`/recorded-${index}`, { type: 'application/octet-stream', body: content });
   }
   const server = await startPageServer({
     files,
@@ -57,7 +63,9 @@ function atAGlance(report: InspectReport): PageReport {
 }
 
 /** Returns the description of the charts, and their pictures. */
-async function chartFiles(bundleName?: string): Promise<readonly [string, PageFile][]> {
+async function chartFiles(
+  recorded: readonly RecordedFile[],
+): Promise<readonly [string, PageFile][]> {
   const subjects = ownCharts().flatMap(subjectsOf);
   const roots = ownCharts().map(({ root }) => root);
   const publicNames = roots.flatMap(withDescendants).flatMap(({ id }) => publicNameOf(id) ?? []);
@@ -76,7 +84,7 @@ async function chartFiles(bundleName?: string): Promise<readonly [string, PageFi
       description,
     })),
     rules,
-    ...(bundleName === undefined ? {} : { bundleName }),
+    ...(recorded.length === 0 ? {} : { recordedFiles: recorded.map(({ name }) => name) }),
   };
   const json = { type: 'application/json; charset=utf-8', body: JSON.stringify(described) };
   const drawn = subjects.map(async ({ name }): Promise<[string, PageFile]> => {

@@ -52,7 +52,10 @@ export const replayFlags = {
     group: 'Output',
     help: 'the same inputs under another configuration: the first decision that differs',
   }),
-  web: option(toggle, { group: 'Output', help: 'serve a page that shows an incident bundle' }),
+  web: option(toggle, {
+    group: 'Output',
+    help: 'serve a page that shows the given bundles or event logs',
+  }),
   port: option(integer(0, 65_535), {
     group: 'Output',
     help: 'port of that page, on 127.0.0.1',

@@ -19,7 +19,7 @@ import { type Answering, answer } from './views.ts';
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
   if (isOn('web', invocation)) {
-    return (await import('../bundle/serve-page.ts')).serveBundlePage(invocation);
+    return (await import('../bundle/serve-page.ts')).serveReplayPage(invocation);
   }
   const request = readRequest(invocation);
   const files = request.files.length > 0 ? request.files : [await ownRecording(invocation)];

@@ -17,10 +17,10 @@ export function verdictLines(verdict: RunVerdict): readonly string[] {
     return [
       `${run.label}: the replay diverges at entry ${divergence.seq}, ${timeOf(verdict, divergence)} (${version}).`,
       ...divergenceLines(divergence),
-      `  Compared ${entries(same)} before it, with the same decisions.`,
+      ...(same === 0 ? [] : [`  No decision differs in the ${entries(same)} before it.`]),
       ...changes,
       ...(commit && commit !== e2dCommit && divergence.problem === null
-        ? [`  To see the original decisions, replay it with a build of commit ${commit}.`]
+        ? [buildAdvice(commit)]
         : []),
     ];
   }
@@ -28,16 +28,22 @@ export function verdictLines(verdict: RunVerdict): readonly string[] {
   if (notCompared !== null) {
     return [
       `${run.label}: ${notCompared} (${version}). ${compared}`,
-      '  --states, --why and the web page still show everything that was recorded.',
+      '  --states, --why and --web still show what was recorded.',
       ...changes,
     ];
   }
   const lasting = formatDuration(last.wallMs - first.wallMs);
-  const counted = `${entries(same)} ${same === 1 ? 'replays' : 'replay'}`;
   return [
-    `${run.label}: ${counted} the same, over ${lasting} (${version}). ${compared}`,
+    `${run.label}: no decision differs over ${lasting} (${version}). ${compared}`,
     ...changes,
   ];
+}
+
+/** `git describe` adds `-dirty` to the commit of a build with uncommitted changes. */
+function buildAdvice(commit: string): string {
+  return commit.endsWith('-dirty')
+    ? '  To see the original decisions, replay it with the binary that recorded it. That build had uncommitted changes.'
+    : `  To see the original decisions, replay it with a build of commit ${commit}.`;
 }
 
 function intendedChangeLines({ intendedChanges }: RunVerdict): readonly string[] {
@@ -81,8 +87,8 @@ function divergenceLines(divergence: Divergence): readonly string[] {
   return [
     ...(problem === null ? [] : [`  Problem: ${problem}.`]),
     ...(effect === null ? [] : effectLines(effect)),
-    `  expected state: ${expectedState}`,
-    ...(actualState === null ? [] : [`  actual state:   ${actualState}`]),
+    `  recorded state: ${expectedState}`,
+    ...(actualState === null ? [] : [`  replayed state: ${actualState}`]),
   ];
 }
 
@@ -94,8 +100,8 @@ function effectLines({ expected, actual, field }: EffectDifference): readonly st
   };
   return [
     '  First decision that differs:',
-    `    expected: ${describe(expected)}`,
-    `    actual:   ${describe(actual)}`,
+    `    recorded: ${describe(expected)}`,
+    `    replayed: ${describe(actual)}`,
   ];
 }
 

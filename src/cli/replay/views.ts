@@ -132,7 +132,7 @@ async function why(with_: Answering): Promise<readonly RunVerdict[]> {
       ? explainRecorded(instant.entry, before, stateSince.get(instant.run))
       : explainer.explain(folded);
   if (asJson) out(json(whyRecord(instant, explanation)));
-  else out(text(whyLines(instant, explanation, { isReplayed: folded !== null })));
+  else out(text(whyLines(instant, explanation, folded)));
   return verdicts;
 }
 

@@ -1,28 +1,30 @@
 import { rules } from '../../../machines/rules.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import { publicNameOf, statesActiveIn, statesNamed } from '../../../machines/state-names.ts';
-import { leavesOf } from '../../../machines/state-path.ts';
 import { describeEffect } from '../../journal/replay/divergence.ts';
 import { describeEvent } from '../../journal/replay/event-words.ts';
 import type { Explanation } from '../../journal/replay/explain-entry.ts';
+import type { Folded } from '../../journal/replay/run-fold.ts';
+import { changedStates, shortStateId } from '../../journal/replay/state-paths.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
 import { type ChartState, type ChartTransition, withDescendants } from '../../visualize/chart.ts';
 import { transitionText } from '../../visualize/labels.ts';
 import { ownCharts } from '../../visualize/own-charts.ts';
+import { transitionsTaken } from './taken-transitions.ts';
 
 type States = ReadonlyMap<string, ChartState>;
 
-/** Explains the state at one entry. */
+/** Explains the state at one entry. `replayed` is null if the entry could not be replayed. */
 export function whyLines(
   { run, wallMs }: Instant,
   explanation: Explanation,
-  { isReplayed }: { readonly isReplayed: boolean },
+  replayed: Folded | null,
 ): readonly string[] {
+  const isReplayed = replayed !== null;
   const unknown = ['unknown, because this entry could not be replayed'];
   const changes = explanation.changed.map((one) => `${one.name}: ${one.before} → ${one.after}`);
   const { seq, event, stateSinceSeq } = explanation;
   const states = allStates();
-  const taken = transitionsTaken(explanation, states);
+  const taken = replayed && transitionsTaken(replayed);
   return [
     `Entry ${seq} of ${run.label}, ${new Date(wallMs).toISOString()}`,
     '',
@@ -36,12 +38,14 @@ export function whyLines(
         : `after:  ${explanation.after}`,
     ]),
     ...block('Chart', [
-      ...taken.map((one) => `${publicNameOf(one.source) ?? one.source}: ${transitionText(one)}`),
+      ...(taken?.map(transitionLine) ?? [
+        'transitions: unknown, because the log does not record them',
+      ]),
       ...meaningLines(explanation, states),
     ]),
     ...(isReplayed ? decisionLines(explanation) : block('Decision', unknown)),
     ...block('Effects', nonEmpty(explanation.effects.map(describeEffect))),
-    ...block('Rules', nonEmpty(ruleLines(explanation, taken))),
+    ...block('Rules', nonEmpty(ruleLines(explanation, taken ?? []))),
     ...block('Changed', isReplayed ? nonEmpty(changes) : unknown),
   ];
 }
@@ -52,19 +56,10 @@ function allStates(): States {
   return new Map(states.map((state) => [state.id, state]));
 }
 
-/** Returns the transitions that lead from one state to the other, with their guards and rules. */
-function transitionsTaken(
-  { before, after }: Explanation,
-  states: States,
-): readonly ChartTransition[] {
-  const old = statesActiveIn(before ?? '');
-  const now = statesActiveIn(after);
-  return [...states.values()]
-    .flatMap(({ transitions }) => transitions)
-    .filter(({ source, targets }) => {
-      const isEntered = targets.some((target) => !old.has(target));
-      return old.has(source) && isEntered && targets.every((target) => now.has(target));
-    });
+function transitionLine(transition: ChartTransition): string {
+  const targets = transition.targets.map(shortStateId).join(', ');
+  const to = targets === '' ? '(stays)' : `→ ${targets}`;
+  return `${shortStateId(transition.source)} ${to}: ${transitionText(transition)}`;
 }
 
 /** Returns the id and text of each rule that the decision, effects or transitions refer to. */
@@ -85,12 +80,10 @@ function ruleLines(
  * Returns the descriptions of the states that were entered, or of all active ones when none was.
  */
 function meaningLines({ before, after }: Explanation, states: States): readonly string[] {
-  const old = before === null ? [] : leavesOf(before);
-  const all = leavesOf(after);
-  const entered = all.filter((leaf) => !old.includes(leaf));
-  return (entered.length === 0 ? all : entered).flatMap((leaf) => {
-    const description = states.get(statesNamed(leaf).at(-1) ?? '')?.description ?? null;
-    return description === null ? [] : [`${leaf}: ${description}`];
+  const { entered } = changedStates(before, after);
+  return (entered.length === 0 ? changedStates(null, after).entered : entered).flatMap((id) => {
+    const description = states.get(id)?.description ?? null;
+    return description === null ? [] : [`${shortStateId(id)}: ${description}`];
   });
 }
 

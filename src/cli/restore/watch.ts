@@ -1,9 +1,8 @@
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { InspectedStep, InspectReport } from '../../../machines/inspect-report.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
-import { leavesOf } from '../../../machines/state-path.ts';
+import { enteredStates, leavesOf } from '../../../machines/state-path.ts';
 import { stepsIn } from '../../backup/reports/restore-steps.ts';
-import { enteredStates } from '../inspect/blocks.ts';
 
 export interface Watched {
   readonly kind: OperatorRestoreRequest['kind'];

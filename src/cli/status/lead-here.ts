@@ -75,6 +75,8 @@ export function addNodeFlags(text: string, { commands, flags }: Caller): string 
     .replaceAll(/\bsystemctl \w+ e2d\b/g, (line) => line + instance)
     .replace(calls, (line: string, words: string, at: number, whole: string) => {
       const rest = whole.slice(at + line.length);
+      // `e2d replay FILE` reads only that file.
+      if (words === 'replay' && /^ [^-]/.test(rest)) return line;
       // `$(e2d endpoints)` appears inside a command for another node.
       const isElsewhere = whole[at - 1] === '(' || elsewhere.test(rest);
       const [present = ''] = /^[^"]*/.exec(rest) ?? [];

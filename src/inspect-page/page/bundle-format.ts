@@ -16,6 +16,9 @@ export const bundleLimits = {
 /** The file is not a valid bundle. The message is written for the user. */
 export class BadBundle extends Error {}
 
+/** The bundle may be intact, but this e2d cannot read its format. */
+export class UnknownBundleVersion extends BadBundle {}
+
 export interface BundleHeader {
   readonly createdAt: string;
   /** The value of `--since`. */
@@ -124,7 +127,9 @@ async function readContent(chunks: AsyncIterable<Uint8Array>) {
 function readHeader(line: Uint8Array): BundleHeader {
   const { version, createdAt, sinceMs, bytes } = fieldsOf(parse(line));
   if (isCount(version) && version !== bundleVersion) {
-    throw new BadBundle(`it has format version ${version}, and this e2d reads ${bundleVersion}`);
+    throw new UnknownBundleVersion(
+      `it has format version ${version}, and this e2d reads ${bundleVersion}`,
+    );
   }
   if (!isCount(version) || !isTime(createdAt) || !isCount(sinceMs) || !isCount(bytes)) {
     throw damaged('its header');

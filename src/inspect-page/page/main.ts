@@ -48,10 +48,14 @@ class Page {
     setInterval(() => this.#tick(), 250);
   }
 
-  async startWithBundle(name: string): Promise<void> {
+  async startWithFiles(names: readonly string[]): Promise<void> {
     this.#listenToUser();
     byId('to-live').hidden = true;
-    await this.#open([new File([await (await fetch('/bundle')).blob()], name)]);
+    const files: File[] = [];
+    for (const [index, name] of names.entries()) {
+      files.push(new File([await (await fetch(`/recorded-${index}`)).blob()], name));
+    }
+    await this.#open(files);
   }
 
   #listenToNode(): void {
@@ -301,5 +305,5 @@ class Page {
 
 const description: ChartDescription = await (await fetch('/chart.json')).json();
 const page = new Page(description, await ChartView.load(description));
-if (description.bundleName === undefined) page.start();
-else await page.startWithBundle(description.bundleName);
+if (description.recordedFiles === undefined) page.start();
+else await page.startWithFiles(description.recordedFiles);

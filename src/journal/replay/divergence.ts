@@ -34,6 +34,6 @@ export function describeEffect(effect: RecordedEffect | null): string {
   const reason = reasonOf(effect);
   const because = reason === null ? '' : ` (${reason.rule}: ${reason.sentence})`;
   return effect.kind === 'schedule'
-    ? `schedule ${effect.event.type} in ${effect.delayMs} ms`
+    ? `schedule ${effect.event.type} in ${Math.round(effect.delayMs)} ms`
     : `${effect.kind} ${effect.id}${because}`;
 }

@@ -68,7 +68,8 @@ const sentences: Readonly<Record<string, (event: RecordedEvent) => string>> = {
   'members.unlisted': ({ statuses, fault }) =>
     `etcd gave no list of its members${faultWords(fault)}; ${Object.keys(Object(statuses)).length} of those of before answered.`,
   'etcd.exited': ({ reason }) => `etcd ended: ${at(reason, 'sentence')}.`,
-  'loop.delayed': ({ delayMs }) => `Our own event loop stood still for ${delayMs} ms.`,
+  'loop.delayed': ({ delayMs }) =>
+    `Our own event loop stood still for ${Math.round(Number(delayMs))} ms.`,
   'operator.stop.requested': () => 'The operator asked e2d to stop.',
   'operator.hurry.requested': () => 'The operator asked e2d to hurry.',
 };

@@ -1,3 +1,4 @@
+import { statesNamed } from '../../../machines/state-names.ts';
 import { leavesOf } from '../../../machines/state-path.ts';
 
 /** Returns the ids of all active states and their parents, such as `node.active.running`. */
@@ -19,25 +20,43 @@ export interface StateChange {
   readonly to: string;
 }
 
-/** Returns the exited and entered states, without common parents and unchanged regions. */
+/** Describes a change between two public states with the charts' own state names. */
 export function changeOf(before: string | null, after: string): StateChange {
-  const old = before === null ? [] : leavesOf(before);
-  const now = leavesOf(after);
-  const shared = before === null ? '' : sharedParents([...old, ...now]);
-  return {
-    from: joined(
-      old.filter((leaf) => !now.includes(leaf)),
-      shared,
-    ),
-    to: joined(
-      now.filter((leaf) => !old.includes(leaf)),
-      shared,
-    ),
-  };
+  const { exited, entered } = changedStates(before, after);
+  return { from: joined(exited), to: joined(entered) };
 }
 
-function joined(leaves: readonly string[], above: string): string {
-  const bare = leaves.map((leaf) => leaf.slice(above.length));
+/** Returns the ids of the innermost states that were exited and entered between public states. */
+export function changedStates(before: string | null, after: string) {
+  const old = leavesOf(before ?? '');
+  const now = leavesOf(after);
+  const exited = old.filter((leaf) => !now.includes(leaf)).map(idsOf);
+  const entered = now.filter((leaf) => !old.includes(leaf)).map(idsOf);
+  // Two charts can share a public name. It then means the one that is known to have moved.
+  const moved = [...exited, ...entered].flatMap((ids) => (ids.length === 1 ? chartOf(ids[0]) : []));
+  const choose = (ids: StateIds) => ids.find((id) => moved.includes(chartOf(id))) ?? ids[0];
+  return { exited: exited.map(choose), entered: entered.map(choose) };
+}
+
+type StateIds = readonly [string, ...string[]];
+
+/** A name that no child chart has belongs to the supervisor, or to an older release. */
+function idsOf(publicName: string): StateIds {
+  const [first, ...others] = statesNamed(publicName).filter((id) => chartOf(id) !== 'node');
+  return [first ?? `node.${publicName}`, ...others];
+}
+
+function chartOf(id: string): string {
+  return id.split('.', 1).join();
+}
+
+/** Shortens a state id to a form that `e2d explain` accepts, such as `defrag.full`. */
+export function shortStateId(id: string): string {
+  return id.replace('.active.', '.').replace(/^node\./, '');
+}
+
+function joined(ids: readonly string[]): string {
+  const bare = ids.map(shortStateId);
   if (bare.length < 2) return bare.join('');
   const shared = sharedParents(bare);
   const inner = bare.map((leaf) => leaf.slice(shared.length)).join(' ');

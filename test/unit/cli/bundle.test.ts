@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { readRecordedFiles } from '../../../src/cli/bundle/serve-page.ts';
 import { takeSegments } from '../../../src/cli/bundle/take-segments.ts';
 import { thisMachine } from '../../../src/config/host-environment.ts';
 import { loadConfig } from '../../../src/config/load-config.ts';
@@ -64,6 +65,7 @@ describe('on a node whose e2d is down', () => {
     const { exit, out } = await callE2d(...collect('n1'));
     expect(exit).toBe(0);
     expect(out).toContain('event logs of 1 of 3 nodes');
+    expect(out).toContain(`e2d replay ${bundle}\n`);
     expect(out).toMatch(/No status: No e2d runs[\s\S]*Not collected: the admin API/);
     expect(statSync(bundle).mode & 0o777).toBe(0o600);
     expect(readdirSync(directory)).toEqual(['incident.gz', 'n1']);
@@ -73,11 +75,39 @@ describe('on a node whose e2d is down', () => {
     expect(lines.map((line) => JSON.parse(line))[1]).toMatchObject({ config: { name: 'n1' } });
     const replayed = await callE2d('replay', bundle);
     expect(replayed).toMatchObject({ exit: 0, err: '' });
-    expect(replayed.out).toMatch(/Not collected[\s\S]*Z n1 .*→[\s\S]*n1: \d+ entries/);
+    expect(replayed.out).toMatch(/Not collected[\s\S]*Z n1 .*→[\s\S]*n1: no decision differs/);
     expect(replayed.out).toContain('n1 etcd warn: took too long request=***');
     const json = await callE2d('replay', '--format', 'json', bundle);
     expect(JSON.parse(json.out)).toMatchObject({ ok: true, runs: [{ node: 'n1' }] });
     expect(json.err).toContain('Not collected');
+  });
+
+  test('overlapping bundles show an etcd warning once, with its repeats counted', async () => {
+    const stateDir = stateDirOf('n1');
+    const startMs = Date.now() - 600_000;
+    const line = (afterMs: number, error = 'EOF') =>
+      `${JSON.stringify({ level: 'warn', ts: new Date(startMs + afterMs), msg: 'slow', error })}\n`;
+    const log = [line(0), line(0), line(5, 'timeout'), line(1_000), line(61_000)];
+    writeFileSync(join(stateDir, 'etcd.log'), log.join(''));
+    await callE2d(...collect('n1'));
+    const copy = join(directory, 'copy.gz');
+    copyFileSync(bundle, copy);
+    const { out } = await callE2d('replay', bundle, copy);
+    expect(out.match(/etcd warn: .*/g)).toEqual([
+      `etcd warn: slow error=EOF (and 2 more until ${new Date(startMs + 1_000).toISOString()})`,
+      'etcd warn: slow error=timeout',
+      'etcd warn: slow error=EOF',
+    ]);
+  });
+
+  test('--web takes several bundles and directories of event logs', async () => {
+    stateDirOf('n1');
+    await callE2d(...collect('n1'));
+    const files = await readRecordedFiles([bundle, bundle, join(stateDirOf('n3'), 'events')]);
+    const segment = '20260101T000000Z-n3-0001.jsonl.gz';
+    expect(files.map(({ name }) => name)).toEqual(['incident.gz', 'incident.gz', segment]);
+    const missing = await callE2d('replay', '--web', bundle, join(directory, 'none'));
+    expect(missing).toMatchObject({ exit: 2, err: expect.stringContaining('cannot be read') });
   });
 
   test('--since selects segments, but always the newest', async () => {
@@ -104,6 +134,11 @@ describe('on a node whose e2d is down', () => {
     [[], 'Found nothing to collect'],
     [['--since', 'soon'], '--since "soon" must be'],
     [['--watch'], 'cannot be used with --watch'],
+    [['--chart', 'backup'], 'cannot be used with --chart'],
+    [['--bundle=-'], 'cannot write to standard output'],
+    [['--client-cert', 'me.crt'], '--client-cert also needs --client-key'],
+    [['--client-cert', 'typo.crt', '--client-key', 'me.key'], 'typo.crt cannot be used'],
+    [['--client-cert', 'package.json', '--client-key', 'package.json'], 'not a PEM certificate'],
   ])('exits with 2 for an empty directory and %j', async (flags, message) => {
     const answer = await callE2d(...collect('none'), ...flags);
     expect(answer).toMatchObject({ exit: 2, err: expect.stringContaining(message) });
@@ -188,8 +223,20 @@ describe('through the admin API', () => {
     const summary = await askE2d(...collect('n1'), '--peers', address, ...credentials());
     expect(summary['nodes']).toMatchObject([
       { name: 'n1' },
-      { hasStatus: false, segments: 0, warnings: [expect.stringContaining('gives no role')] },
+      {
+        hasStatus: false,
+        segments: 0,
+        warnings: [expect.stringMatching(/gives no role\. .*e2d pki issue/)],
+      },
     ]);
+  });
+
+  test('a warning names only the certificate flags that are missing', async () => {
+    stateDirOf('n1');
+    const peer = await startPeer('n3', {});
+    const ca = credentials().slice(0, 2);
+    const { out } = await callE2d(...collect('n1'), '--peers', peer.address, ...ca);
+    expect(out).toContain('Pass --client-cert and --client-key.');
   });
 
   test('only event log segments can be requested', async () => {
@@ -218,7 +265,7 @@ describe('replay refuses a bundle', () => {
     ['the limit is', () => gzipSync(header({ bytes: 2 ** 40 }))],
     ['longer than its header says', () => gzipSync(header({}) + ' '.repeat(2 ** 24))],
     ['its header is damaged', () => gzipSync(header({ padding: ' '.repeat(2 ** 20) }))],
-    ['format version 2', () => gzipSync(header({ version: 2 }))],
+    ['with a newer e2d', () => gzipSync(header({ version: 2 }))],
     ['the record of node 1 is damaged', () => gzipSync(`${header({})}{}\n`)],
   ])('with exit code 2 and "%s"', async (message, content) => {
     writeFileSync(bundle, content());

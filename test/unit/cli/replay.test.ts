@@ -56,7 +56,9 @@ describe('the check', () => {
   test('exits with 0 if the log replays identically', async () => {
     const { exit, out, err } = await replay('removal.jsonl');
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
-    expect(out).toMatch(/^a: 67 entries replay the same, over 1m3.13s/);
+    expect(out).toMatch(
+      /^a: no decision differs over 1m3.13s \(.*\)\. Compared 67 of 67 entries\.\n$/,
+    );
   });
 
   test('uses the event log of the node in the config file', async () => {
@@ -66,7 +68,7 @@ describe('the check', () => {
     await writeFile(join(folder, 'e2d.yaml'), `state-dir: ${join(folder, 'n1')}\n`);
     const { exit, out, err } = await replay('--config', join(folder, 'e2d.yaml'));
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
-    expect(out).toMatch(/^a: 67 entries replay the same/);
+    expect(out).toMatch(/^a: no decision differs .* Compared 67 of 67/);
   });
 
   test('exits with 1 for a modified log, and names the entry, states and effect', async () => {
@@ -76,10 +78,10 @@ describe('the check', () => {
     const { exit, out } = await replay('doctored.jsonl');
     expect(exit).toBe(1);
     expect(out).toContain('diverges at entry 66, 2026-01-02T10:01:02.130Z');
-    expect(out).toContain('expected state: active.running\n');
-    expect(out).toMatch(/actual state: {3}active.running.\(.*membership.removing\b/);
-    expect(out).toContain('expected: none');
-    expect(out).toContain('actual:   start remove (S11: member c has been missing');
+    expect(out).toContain('recorded state: active.running\n');
+    expect(out).toMatch(/replayed state: active.running.\(.*membership.removing\b/);
+    expect(out).toContain('recorded: none');
+    expect(out).toContain('replayed: start remove (S11: member c has been missing');
     const json = await replay('--format', 'json', 'doctored.jsonl');
     expect(json.exit).toBe(1);
     expect(JSON.parse(json.out)).toMatchObject({
@@ -108,6 +110,7 @@ describe('the check', () => {
     const { exit, out } = await replay('edited.jsonl');
     expect([exit, out]).toEqual([1, expect.stringContaining(`diverges at entry ${seq},`)]);
     expect(out).toContain('the log was changed after it was recorded');
+    expect(out).not.toContain(' 0 entries');
   });
 
   test('names the field that differs, and the commit that recorded the log', async () => {
@@ -116,8 +119,11 @@ describe('the check', () => {
     const text = segmentText({ header: { ...header, commit: 'f079c4e5' }, entries: other });
     await writeFile(join(folder, 'build.jsonl'), text);
     const { out } = await replay('build.jsonl');
-    expect(out).toMatch(/expected: .*input.reason.rule = "S12"\n.*input.reason.rule = "S11"/);
+    expect(out).toMatch(/recorded: .*input.reason.rule = "S12"\n.*input.reason.rule = "S11"/);
     expect(out).toContain('replay it with a build of commit f079c4e5');
+    const dirty = segmentText({ header: { ...header, commit: 'f079c4e5-dirty' }, entries: other });
+    await writeFile(join(folder, 'build.jsonl'), dirty);
+    expect((await replay('build.jsonl')).out).toContain('with the binary that recorded it');
   });
 
   test('reads compressed logs, and warns about a truncated last line', async () => {
@@ -126,7 +132,7 @@ describe('the check', () => {
     expect((await replay('whole.jsonl.gz')).exit).toBe(0);
     await writeFile(join(folder, 'torn.jsonl'), text.slice(0, -40));
     const { exit, out, err } = await replay('torn.jsonl');
-    expect([exit, out]).toEqual([0, expect.stringContaining('a: 66 entries replay the same')]);
+    expect([exit, out]).toEqual([0, expect.stringContaining('Compared 66 of 66')]);
     expect(err).toContain('ends in the middle of line 68');
   });
 
@@ -194,6 +200,15 @@ describe('--why', () => {
     const { exit, out, err } = await replay('--why', '66', 'early.jsonl');
     expect([exit, out]).toEqual([1, expect.stringContaining('start remove (S11')]);
     expect(err).toContain('diverges at entry 3');
+    expect(out).toContain('transitions: unknown');
+    expect(out).not.toContain('[removalIsDue]');
+  });
+
+  test('lists only the transitions that were taken', async () => {
+    const { out } = await replay('--why', '3', 'removal.jsonl');
+    expect(out.match(/member\.etcd\.launching → .*/g)).toEqual([
+      expect.stringContaining(': done: launchEtcd'),
+    ]);
   });
 });
 
@@ -279,5 +294,8 @@ test('the segment files of one run give one line, in any order', async () => {
   await writeFile(join(folder, '1.jsonl'), textOf({ segments: [first] }));
   await writeFile(join(folder, '2.jsonl'), textOf({ segments: [second] }));
   const { exit, out } = await replay('2.jsonl', '1.jsonl');
-  expect([exit, out]).toEqual([0, expect.stringMatching(/^a: 68 entries replay the same/)]);
+  expect([exit, out]).toEqual([
+    0,
+    expect.stringMatching(/^a: no decision differs .* Compared 68 of 68/),
+  ]);
 });

@@ -42,6 +42,7 @@ test('the event logs of e8a18a6 are too old to compare, and open in every view',
   const { length } = readFixture('e8a18a6', 'contents.json').eventLogs[1].events;
   for (const [args, text] of [
     [[], `Compared 0 of ${length} entries.`],
+    [['--why', `n1#2:${length}`], 'transitions: unknown'],
     [['--states'], '→ stopped'],
     [['--why', `n1#2:${length}`], 'after:  stopped'],
   ] as const) {

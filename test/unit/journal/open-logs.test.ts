@@ -89,6 +89,25 @@ describe('what is odd is told, and read all the same:', () => {
     expect(notes[0]?.sentence).toContain(`to ${next} are missing`);
   });
 
+  test('the shorter copy of a segment, in either order', async () => {
+    const { folder, last } = await recordedRun('one');
+    const newest = (await recordedFiles(folder)).at(-1) ?? '';
+    const content = await readFile(newest);
+    const plain = newest.endsWith('.gz') ? gunzipSync(content) : content;
+    const early = join(await temporaryFolder(), 'early.jsonl');
+    await writeFile(early, plain.subarray(0, plain.indexOf('\n') + 1));
+    for (const paths of [
+      [early, folder],
+      [folder, early],
+    ]) {
+      const { notes, onNote } = listening();
+      const [run] = await openLogs(paths, { onNote });
+      expect(run?.segments.at(-1)?.file).toBe(newest);
+      expect(await seqsOf(run)).toEqual(upTo(last.seq));
+      expect(notes).toMatchObject([{ kind: 'twice', file: early }]);
+    }
+  });
+
   test('a segment that is there twice', async () => {
     const { folder, last } = await recordedRun('one');
     const [packed = ''] = await recordedFiles(folder);

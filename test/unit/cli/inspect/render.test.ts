@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { enteredStates } from '../../../../src/cli/inspect/blocks.ts';
+import { enteredStates } from '../../../../machines/state-path.ts';
 import { withCurrentIds } from '../../../../src/cli/inspect/older-report.ts';
 import { subjectNamed } from '../../../../src/cli/inspect/picture.ts';
 import { renderInspect } from '../../../../src/cli/inspect/render.ts';
@@ -47,9 +47,9 @@ Decision   act: this node has its data, so it restarts from it
            facts: ownData = readable, clusterAnswers = false, memberId = ma, peersAlive = 0,
              requiredSize = 3, store = none
 Next       wait for c: start it, or e2d on a new machine, which takes its place in 1m (rule S11)
-Recent     1h  → etcd.up.starting  launchEtcd came back
-           1h  → etcd.up.healthy, quorum.held, standing.voting, pulse.beating, succession.recent; b…
-           1h  → succession.established  establishment has run out
+Recent     1h  → member.etcd.up.starting  launchEtcd came back
+           1h  → member.etcd.up.healthy, member.quorum.held, member.standing.voting, member.pulse.b…
+           1h  → member.succession.established  establishment has run out
            4s  → membership.suspecting  2 of 3 members answer, not c; a leads
 
 MEMBER  ROLE      HEALTH     LAG  REVISION  DB SIZE  ADDRESS

@@ -40,7 +40,7 @@ describe('transition lines', () => {
   test('show the time, node, entry and target state at 40 columns', () => {
     const [first, , third] = linesAt(40);
     expect(first).toBe('10:00:00 a           1 → preparing');
-    expect(third).toBe('10:00:00 a           3 → etcd.up.starti…');
+    expect(third).toBe('10:00:00 a           3 → member.etcd.up…');
   });
 
   test('are not truncated without a terminal', () => {

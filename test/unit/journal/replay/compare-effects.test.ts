@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { decisionRevision, type Entry } from '../../../../src/journal/entry.ts';
 import { allowancesFor } from '../../../../src/journal/replay/allowances.ts';
 import { compareEffects } from '../../../../src/journal/replay/compare-effects.ts';
+import { describeEffect } from '../../../../src/journal/replay/divergence.ts';
 
 type Effect = Entry['effects'][number];
 type Case = readonly [string, readonly Effect[], readonly Effect[]];
@@ -82,4 +83,11 @@ test.each<Case>([
 ])('%s is accepted only in a log from before the change', (_, recorded, replayed) => {
   expect(compareEffects(recorded, replayed, running, older)).toBeNull();
   expect(compareEffects(recorded, replayed, running, current)).not.toBeNull();
+});
+
+test('a delay is described in whole milliseconds', () => {
+  const event = { type: 'timer.pause' };
+  expect(describeEffect({ kind: 'schedule', id: 'pause', delayMs: 245_171.988, event })).toBe(
+    'schedule timer.pause in 245172 ms',
+  );
 });

@@ -13,10 +13,22 @@ test('the active states are the leaves and all above them', () => {
 
 test.each([
   [null, 'preparing', '', 'preparing'],
-  ['preparing', 'active.(x y)', 'preparing', 'active.(x y)'],
+  ['preparing', 'active.(x y)', 'preparing', 'x y'],
   ['active.(x.a y.b)', 'active.(x.c y.b)', 'x.a', 'x.c'],
   ['active.(x.a y.b)', 'active.(x.c y.d)', 'x.a y.b', 'x.c y.d'],
-  ['active.(x y)', 'stopped', 'active.(x y)', 'stopped'],
+  ['active.(x.a x.b)', 'stopped', 'x.(a b)', 'stopped'],
+  [
+    'active.running.certificates.watching',
+    'active.running.certificates.asking',
+    'rolling-restart.watching',
+    'rolling-restart.asking',
+  ],
+  [
+    'active.running.certificates.renewing',
+    'active.running.certificates.watching',
+    'certificates.renewing',
+    'certificates.watching',
+  ],
   ['stopped', 'stopped', '', ''],
 ])('from %s to %s', (before, after, from, to) => {
   expect(changeOf(before, after)).toEqual({ from, to });
