@@ -2,7 +2,7 @@ import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { charts } from '../../../machines/index.ts';
 import { mapValues } from '../../../machines/runtime/chart-setup.ts';
 import { checkpointOf, snapshotOf } from '../../../machines/runtime/checkpoint.ts';
-import { nextStep } from '../../../machines/runtime/step.ts';
+import { nextStep, type Step } from '../../../machines/runtime/step.ts';
 import type { Folded } from '../../journal/replay/run-fold.ts';
 import { sameJson } from '../../journal/replay/same-json.ts';
 import type { ChartTransition } from '../../visualize/chart.ts';
@@ -15,14 +15,19 @@ const markAction = 'replay.mark';
  * null if the step has another result, because replay followed an older release at this entry.
  */
 export function transitionsTaken(replayed: Folded): readonly ChartTransition[] | null {
-  const { before, entry, snapshot, effects } = replayed;
+  const { before, entry } = replayed;
   if (before === null) return [];
   const marked = snapshotOf(checkpointOf(before), mapValues(charts, markedCopy) as typeof charts);
   const taken: ChartTransition[] = [];
   const step = nextStep(marked, entry.event, ({ type, params }) => {
     if (type === markAction) taken.push(params as ChartTransition);
   });
-  return sameJson([step.snapshot.value, step.effects], [snapshot.value, effects]) ? taken : null;
+  return sameJson(outlineOf(step), outlineOf(replayed)) ? taken : null;
+}
+
+/** Leaves out the inputs of effects, because they can change while the transitions do not. */
+function outlineOf({ snapshot, effects }: Step): unknown {
+  return [snapshot.value, effects.map(({ kind, id }) => [kind, id])];
 }
 
 /** Returns a copy of a chart in which each transition has an action that reports it. */

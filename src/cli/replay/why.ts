@@ -39,7 +39,7 @@ export function whyLines(
     ]),
     ...block('Chart', [
       ...(taken?.map(transitionLine) ?? [
-        'transitions: unknown, because the log does not record them',
+        'transitions: unknown, because replay cannot reproduce this entry',
       ]),
       ...meaningLines(explanation, states),
     ]),

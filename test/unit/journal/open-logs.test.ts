@@ -78,14 +78,14 @@ describe('what is odd is told, and read all the same:', () => {
   test('a segment that is not there', async () => {
     const { folder, last } = await recordedRun('one');
     const [{ segments } = { segments: [] }] = await openLogs([folder]);
-    await rm(segments[1]?.file ?? '');
-    const next = segments[2]?.header.checkpoint?.seq ?? 0;
+    for (const { file } of segments.slice(1, 3)) await rm(file);
+    const next = segments[3]?.header.checkpoint?.seq ?? 0;
     const { notes, onNote } = listening();
     const [run] = await openLogs([folder], { onNote });
     const seqs = await seqsOf(run);
     expect(seqs.at(-1)).toBe(last.seq);
     expect(seqs.slice(seqs.indexOf(next + 1) - 1)[0]).toBeLessThan(next);
-    expect(notes).toMatchObject([{ kind: 'gap', file: segments[2]?.file }]);
+    expect(notes).toMatchObject([{ kind: 'gap', file: segments[3]?.file }]);
     expect(notes[0]?.sentence).toContain(`to ${next} are missing`);
   });
 
