@@ -1,14 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeEffects } from '../../../../machines/effects.ts';
 import type { OperatorRestoreRequest, Peer } from '../../../../machines/facts.ts';
-import { charts } from '../../../../machines/index.ts';
 import type { InspectReport } from '../../../../machines/inspect-report.ts';
+import { publicNameOf } from '../../../../machines/state-names.ts';
 import { steps } from '../../../../src/backup/reports/restore-steps.ts';
 import { followRestore } from '../../../../src/cli/restore/follow.ts';
 import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
-import type { ChartState } from '../../../../src/visualize/chart.ts';
-import { readChart } from '../../../../src/visualize/read-chart.ts';
+import { stateNames } from '../../../../src/simulation/coverage.ts';
 import { hostSurvey, identity, peer, settings, status } from '../../../support/builders.ts';
 import { healthyProbe, prepared, probed } from '../../../support/chart-run.ts';
 import { InspectedRun } from '../../../support/inspect-example.ts';
@@ -240,13 +239,8 @@ describe('a rollback', () => {
 });
 
 test('every state that is reported as a step exists in the chart', () => {
-  const paths = new Set<string>();
-  const walk = (node: ChartState) => {
-    paths.add(node.id);
-    for (const child of node.states) walk(child);
-  };
-  walk(readChart('node', charts.node).root);
-  const named = (state: string) => [...paths].some((path) => path.endsWith(`.${state}`));
+  const paths = stateNames().flatMap((id) => publicNameOf(id) ?? []);
+  const named = (state: string) => paths.some((path) => `.${path}`.endsWith(`.${state}`));
   expect(Object.keys(steps).filter((state) => !named(state))).toEqual([]);
 });
 
