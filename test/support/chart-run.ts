@@ -24,6 +24,8 @@ export class ChartRun {
   readonly #timers = new Map<string, Extract<StepEffect, { readonly kind: 'schedule' }>>();
   /** What the next disk checks report. If null, they confirm what the chart believes. */
   host: HostSurvey | null = null;
+  /** If false, a disk check stays open, so that a test can make it fail. */
+  answersDiskChecks = true;
 
   constructor(own: NodeSettings = settings()) {
     const { snapshot, effects } = firstStep(own);
@@ -103,6 +105,7 @@ export class ChartRun {
     const { snapshot, effects } = nextStep(this.#snapshot, event);
     this.#snapshot = snapshot;
     this.#take(effects);
+    if (!this.answersDiskChecks) return this;
     const seen = looked({ snapshot: this.#snapshot, effects }, this.host);
     return seen === null ? this : this.#step(seen);
   }
