@@ -24,6 +24,7 @@ function approvalOf(order: OperatorRestoreRequest | null): Partial<PinnedSnapsho
 export function recordRestoreError(context: RestoreContext, fault: Fault): RestoreUpdate {
   return {
     error: fault,
+    planStep: null,
     choice: null,
     hasFetched: false,
     fit: null,

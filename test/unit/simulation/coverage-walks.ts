@@ -45,10 +45,9 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
     () => requestCopy(settledVoter()).send(killed),
     'restoringFromSnapshot.faltering',
   ],
-  // The restore chart still holds the launch step of the abandoned plan, so it ignores the exit.
   'etcd exits during that download, after an abandoned rebuild': [
     () => requestCopy(afterAbandonedRebuild()).send(killed),
-    'restoringFromSnapshot.equipping',
+    'restoringFromSnapshot.faltering',
   ],
   'etcd cannot be watched during that download': [
     () => requestCopy(settledVoter()).fails('watchServingEtcd'),

@@ -175,6 +175,8 @@ const unreachable: readonly string[] = [
   // only without a plan, and neither writes one, so there is no proposal to withdraw.
   'restore-from-snapshot.active.equipping #1 etcd.exited [proposalStands] → restore-from-snapshot.active.withdrawing',
   'restore-from-snapshot.active.choosing #1 etcd.exited [proposalStands] → restore-from-snapshot.active.withdrawing',
+  // The download comes before any plan, and never in a rebuild, so etcd is still needed.
+  'restore-from-snapshot.active.equipping #0 etcd.exited [etcdIsNotNeeded] → (stays)',
 ];
 
 const howTo = 'npm run simulate -- --seeds 450 --coverage docs/simulation-coverage.md';
