@@ -5,7 +5,6 @@ import {
   createActor,
   createMachine,
   type ExecutableActionObject,
-  getMicrosteps,
 } from 'xstate';
 import { delayNameOf, timerEvent } from './timers.ts';
 
@@ -23,7 +22,15 @@ export type StepEffect =
 
 export type Action = ExecutableActionObject;
 
-const idle = createActor(createMachine({}));
+/** Set only while a chart runs. XState reports the end of each microstep to an inspector. */
+let onMicrostep: ((snapshot: AnyMachineSnapshot) => void) | null = null;
+
+// XState's pure functions create an actor for each call, which costs more than most events do.
+const idle = createActor(createMachine({}), {
+  inspect: (report) => {
+    if (report.type === '@xstate.microstep') onMicrostep?.(report.snapshot as AnyMachineSnapshot);
+  },
+});
 const nothing = () => {};
 const scope: AnyActorScope = {
   self: idle,
@@ -38,30 +45,23 @@ const scope: AnyActorScope = {
 };
 
 /**
- * Runs one chart on one event, up to and including the first transition that sends a message. The
- * chart pauses there, so that its next guard sees what the other charts made of the message.
+ * Runs one chart on one event, up to and including the first microstep after which it has to pause.
+ * What XState does after that is discarded, because its guards saw facts that are about to change.
  */
 export function runChart(
   snapshot: AnyMachineSnapshot,
   event: AnyEventObject,
-  sendsMessage: (action: Action) => boolean,
+  mustPause: (actions: readonly Action[]) => boolean,
 ): readonly [AnyMachineSnapshot, readonly Action[]] {
-  // XState's pure functions create an actor for each call, which costs more than most events do.
   const actions: Action[] = [];
-  const actionExecutor = (action: Action) => void actions.push(action);
+  let paused: AnyMachineSnapshot | null = null;
+  const actionExecutor = (action: Action) => void (paused ?? actions.push(action));
+  onMicrostep = (reached) => {
+    if (paused === null && mustPause(actions)) paused = reached;
+  };
   const next = snapshot.machine.transition(snapshot, event, { ...scope, actionExecutor });
-  if (!actions.some(sendsMessage)) return [next, actions];
-  const all: [AnyMachineSnapshot, Action[]][] = getMicrosteps(snapshot.machine, snapshot, event);
-  const taken = all.slice(0, all.findIndex(([, some]) => some.some(sendsMessage)) + 1);
-  return [taken.at(-1)?.[0] ?? next, taken.flatMap(([, some]) => some)];
-}
-
-/** Runs one chart on a message, but leaves its eventless transitions for later. */
-export function receive(
-  snapshot: AnyMachineSnapshot,
-  message: AnyEventObject,
-): readonly [AnyMachineSnapshot, readonly Action[]] {
-  return getMicrosteps(snapshot.machine, snapshot, message)[0] ?? [snapshot, []];
+  onMicrostep = null;
+  return [paused ?? next, actions];
 }
 
 /** Returns the message that an action sends to all charts, or null. */

@@ -13,14 +13,7 @@ import {
 import type { NodeSettings } from '../node/settings.ts';
 import { mapValues } from './chart-setup.ts';
 import { faultOf } from './params.ts';
-import {
-  type Action,
-  effectOf,
-  messageOf,
-  receive,
-  runChart,
-  type StepEffect,
-} from './run-chart.ts';
+import { type Action, effectOf, messageOf, runChart, type StepEffect } from './run-chart.ts';
 import {
   type ChartSnapshots,
   isActive,
@@ -160,9 +153,11 @@ class StepInProgress {
   #run({ to, event }: Delivery, isMessage: boolean): void {
     if (this.charts[to].status !== 'active') return;
     const before = this.#refreshed(to, event);
-    const [after, actions] = isMessage
-      ? receive(before, event)
-      : runChart(before, event, sendsMessage);
+    const [after, actions] = runChart(
+      before,
+      event,
+      (taken) => isMessage || taken.some(sendsMessage),
+    );
     this.charts[to] = after;
     this.#toRecheck.delete(to);
     if (after.context !== before.context) this.#publish(to, before.context, after.context);

@@ -70,6 +70,7 @@ export class Driver {
   readonly #running = new Map<string, AbortController | Subscription>();
   readonly #timers = new Map<string, Timer>();
   readonly #queue: AnyEventObject[] = [];
+  readonly #first: Step;
   #snapshot: NodeSnapshot;
   #seq = 0;
   /** Set while an event is processed, and until the chart is started: other events wait. */
@@ -82,7 +83,8 @@ export class Driver {
 
   constructor(options: DriverOptions) {
     this.#options = options;
-    this.#snapshot = firstStep(options.settings).snapshot;
+    this.#first = firstStep(options.settings);
+    this.#snapshot = this.#first.snapshot;
     this.ended = new Promise((resolve) => {
       this.#settle = resolve;
     });
@@ -94,7 +96,7 @@ export class Driver {
 
   /** Starts the chart. Events that were sent before are processed after its first step. */
   start(): void {
-    this.#step(firstEvent, firstStep(this.#options.settings));
+    this.#step(firstEvent, this.#first);
     this.#workOff();
   }
 
