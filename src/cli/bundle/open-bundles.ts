@@ -31,18 +31,18 @@ export async function openBundles(paths: readonly string[]) {
 async function openBundle(path: string): Promise<OpenBundle | null> {
   const info = await stat(path).catch(() => null);
   if (!info?.isFile() || !(await startsAsBundle(bytesOf(path)))) return null;
-  const code = 'E2D_BUNDLE_INVALID';
+  const invalid = { code: 'E2D_BUNDLE_INVALID' } as const;
   const limit = bundleLimits.contentBytes + bundleLimits.headerBytes;
   if (info.size > limit) {
     const reason = `it has ${info.size} bytes, and the limit is ${limit}`;
-    throw new E2dError(`Cannot open the bundle ${path}: ${reason}.`, { code });
+    throw new E2dError(`Cannot open the bundle ${path}: ${reason}.`, invalid);
   }
   const bundle = await readBundle(path, bytesOf(path)).catch((cause: unknown) => {
     if (cause instanceof Error && cause.cause instanceof UnknownBundleVersion) {
       const remedy = 'Open it with a newer e2d, such as the one that collected it.';
-      throw new E2dError(cause.message, { code, cause, remedy });
+      throw new E2dError(cause.message, { ...invalid, cause, remedy });
     }
-    throw new E2dError(textOf(cause), { code, cause });
+    throw new E2dError(textOf(cause), { ...invalid, cause });
   });
   return { ...bundle, path };
 }
