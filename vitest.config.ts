@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { bundledSimulation } from './test/support/bundled-simulation.ts';
 import SlowestFirst from './test/support/slowest-first.ts';
 
 /** These tests leave no state in the process, so their files can share one. */
@@ -56,7 +57,10 @@ export default defineConfig({
           exclude: statelessTests,
         },
       },
-      { test: { ...pure, name: 'pure-machines', include: statelessTests, isolate: false } },
+      {
+        plugins: [bundledSimulation()],
+        test: { ...pure, name: 'pure-machines', include: statelessTests, isolate: false },
+      },
       {
         test: {
           ...real,
