@@ -25,6 +25,7 @@ import { binaryRequest, lockRequest, releaseRequest, storageRequest } from './ef
 import {
   becomeBusy,
   becomeIdle,
+  beginPause,
   countFailedSnapshot,
   forgetBinary,
   forgetRequestError,
@@ -66,6 +67,7 @@ const chart = chartSetup({
     recordRestartError,
     becomeIdle,
     becomeBusy,
+    beginPause,
     restartWithoutLock,
     recordDowngrade,
     recordEtcdStopped,
@@ -223,6 +225,7 @@ const active = chart.createStateConfig({
     pausing: {
       description:
         'The lock is busy, a safety rule forbids the restart, or a step failed. Retries.',
+      entry: 'beginPause',
       after: { certificateRetry: { target: 'watching' } },
     },
   },

@@ -53,6 +53,13 @@ describe.each([
     }
   });
 
+  test('does not wait for the back-off after a denied restart lock', () => {
+    const run = settledVoter().send(outdated()).done('takeTurn', busy);
+    expect(active(run.send(outdated(work)))).toEqual([effect]);
+    expect(active(run.elapse('certificateRetry'))).toEqual([effect]);
+    expect(active(run.done(effect, null))).toEqual(['takeTurn']);
+  });
+
   test('keeps its error separate from a restart error', () => {
     const run = settledVoter().send(outdated(work)).fails(effect).fails('takeTurn');
     expect(run.context.certificates.fault).toMatchObject({ message: `${effect} failed` });
