@@ -73,7 +73,9 @@ async function open(named: string, session: Session, invocation: Invocation) {
     .replace(/^do:/, 's3:')
     .replace(/^(\w+:\/\/.*?)\/+$/, '$1');
   const location = parseStoreUrl(url);
-  if (location.kind === 'file') await makeFileRoot(location.path);
+  // A missing directory may be an unmounted disk, so only setting up a cluster creates it.
+  const mayCreate = invocation.args[0] === 'configure-cluster';
+  if (location.kind === 'file' && mayCreate) await makeFileRoot(location.path);
   const values = { ...session.values, ...keysOf(session.environment.env) };
   const isNamed = ownFlag('backup-store', invocation) ?? values['snapshot-backup-url'];
   const given = isNamed || location.kind === 'file' ? url : undefined;
@@ -98,7 +100,7 @@ async function get(calling: Calling): Promise<void> {
   if (spec === null) {
     throw new E2dError(`no spec found in store ${JSON.stringify(calling.named)}`, {
       code: 'E2D_CONTROL_FILE',
-      remedy: 'Write one with "e2d ctl configure-cluster".',
+      remedy: 'Create one with "e2d ctl configure-cluster".',
     });
   }
   print(specAsText(spec), calling);
@@ -132,7 +134,7 @@ async function listCommands(calling: Calling): Promise<void> {
     ...problems.map((problem) => `Warning: ${problem}`),
     ...(answer === null
       ? []
-      : [`The last command, for ${answer.backup}, was answered: ${answer.sentence}`]),
+      : [`Response to the last command (backup ${answer.backup}): ${answer.sentence}`]),
   ];
   for (const line of told) invocation.terminal.err(`${harmless(line)}\n`);
 }
@@ -153,13 +155,13 @@ async function restoreBackup(calling: Calling): Promise<void> {
   if (clusterSpec === null) {
     throw new E2dError('cluster spec was not found - is this a new cluster?', {
       code: 'E2D_CONTROL_FILE',
-      remedy: 'Write one with "e2d ctl configure-cluster".',
+      remedy: 'Create one with "e2d ctl configure-cluster".',
     });
   }
   if (!(await backupsIn(calling)).includes(backup)) {
     throw new E2dError(`There is no backup ${JSON.stringify(backup)} in ${calling.named}.`, {
       code: 'E2D_SNAPSHOT_UNKNOWN',
-      remedy: '"e2d ctl list-backups" shows those that there are.',
+      remedy: 'Run "e2d ctl list-backups" to list the backups.',
     });
   }
   const lineage = (ownFlag('lineage', invocation) as string | undefined) ?? null;
@@ -183,7 +185,7 @@ async function storedSpec({ objects, bounds }: Calling): Promise<ClusterSpec | n
   const problem = problems.find((one) => one.startsWith(specKey)) ?? specKey;
   throw new E2dError(`error reading etcd cluster spec: ${problem}.`, {
     code: 'E2D_CONTROL_FILE',
-    remedy: 'Remove that file, and write it anew with "e2d ctl configure-cluster".',
+    remedy: 'Delete that file, and create it again with "e2d ctl configure-cluster".',
   });
 }
 

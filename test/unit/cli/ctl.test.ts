@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,6 +38,13 @@ test('shows the cluster spec, and updates single fields', async () => {
   });
   const written = await readFile(join(folder, 'control/etcd-cluster-spec'), 'utf8');
   expect(JSON.parse(written)).toEqual({ memberCount: 5, etcdVersion: '3.5.7' });
+
+  // Only configure-cluster creates a missing backup store.
+  await rm(folder, { recursive: true });
+  for (const read of ['get', 'list-backups', 'list-commands']) {
+    expect([read, (await ctl(read)).exit > 0, existsSync(folder)]).toEqual([read, true, false]);
+  }
+  expect([(await ctl('configure-cluster')).exit, existsSync(folder)]).toEqual([0, true]);
 });
 
 test('backups and commands are listed, added and removed', async () => {
