@@ -149,7 +149,7 @@ export function openAuthority({ certificate, key }: KeyPair): Authority {
       const previous = readLeaf(old);
       if (!hasSigned(signer, old)) {
         throw refusal(
-          `The authority ${JSON.stringify(commonName)} has not signed what it is to renew.`,
+          `The certificate to renew was not signed by the CA ${JSON.stringify(commonName)}.`,
         );
       }
       const content = (publicKey: KeyObject) =>
@@ -162,7 +162,7 @@ export function openAuthority({ certificate, key }: KeyPair): Authority {
     reissue(old, { trusted, ...options }) {
       const previous = readLeaf(old);
       if (!leadsTo(old, trusted)) {
-        throw refusal('None of the trusted authorities has signed the certificate to issue anew.');
+        throw refusal('The certificate to reissue was not signed by a trusted CA.');
       }
       const publicKey = keyIn(previous);
       refuseFlawed(publicKey);
@@ -177,7 +177,7 @@ export function openAuthority({ certificate, key }: KeyPair): Authority {
 
 function refuseFlawed(publicKey: KeyObject): void {
   const flaw = keyFlaw(publicKey);
-  if (flaw !== null) throw refusal(`The certificate to issue anew is for ${flaw}.`);
+  if (flaw !== null) throw refusal(`The certificate to reissue has ${flaw}.`);
 }
 
 function newContent(
@@ -214,7 +214,7 @@ function hostsFor({ profile, hosts }: IssueOptions): readonly string[] {
   if (profile === 'client' || hosts.length > 0) return distinctHosts(hosts);
   throw pkiFailure(
     'E2D_PKI_NAME',
-    `A ${profile} certificate needs a host: whoever connects looks for it in the names.`,
+    `A ${profile} certificate requires at least one host name or IP address for clients to verify.`,
   );
 }
 
@@ -225,15 +225,14 @@ function hostsFor({ profile, hosts }: IssueOptions): readonly string[] {
 function readLeaf(pem: string): Certificate {
   const block = pemBlocks(pem).find(({ label }) => label === 'CERTIFICATE');
   if (block === undefined) {
-    throw pkiFailure('E2D_PKI_FILE', 'There is no certificate to renew in PEM.');
+    throw pkiFailure('E2D_PKI_FILE', 'The file to renew contains no PEM certificate.');
   }
   const { leaf, isAuthority } = decode(block.der);
   if (!isAuthority) return leaf;
   const { commonName } = subjectIn(leaf.subject);
   throw pkiFailure(
     'E2D_PKI_FILE',
-    `The certificate ${JSON.stringify(commonName)} is that of an authority, ` +
-      'which is replaced and not renewed.',
+    `${JSON.stringify(commonName)} is a CA certificate. A CA must be rotated, not renewed.`,
   );
 }
 
@@ -241,7 +240,7 @@ function decode(der: Buffer): { readonly leaf: Certificate; readonly isAuthority
   try {
     return { leaf: Certificate.fromBER(der), isAuthority: new X509Certificate(der).ca };
   } catch (cause) {
-    throw pkiFailure('E2D_PKI_FILE', 'The certificate to renew cannot be read.', cause);
+    throw pkiFailure('E2D_PKI_FILE', 'Cannot parse the certificate to renew.', cause);
   }
 }
 

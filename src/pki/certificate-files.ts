@@ -50,17 +50,17 @@ export async function checkOutputPaths(
 ): Promise<void> {
   const twice = paths.find((path, at) => paths.indexOf(path) !== at);
   if (twice !== undefined) {
-    throw pkiFailure('E2D_PKI_FILE', `Two things would be written to the one file ${twice}.`);
+    throw pkiFailure('E2D_PKI_FILE', `Two outputs have the same path, ${twice}.`);
   }
   if (force) return;
   const found = await Promise.all(paths.map(isThere));
-  const describeExistingData = paths.filter((_, at) => found[at] === true);
-  if (describeExistingData.length === 0) return;
-  const verb = describeExistingData.length === 1 ? 'is' : 'are';
-  const message = `Nothing was written, because ${describeExistingData.join(', ')} ${verb} there already.`;
+  const existing = paths.filter((_, at) => found[at] === true);
+  if (existing.length === 0) return;
+  const verb = existing.length === 1 ? 'exists' : 'exist';
+  const message = `Nothing was written, because ${existing.join(', ')} already ${verb}.`;
   throw new E2dError(message, {
     code: 'E2D_PKI_EXISTS',
-    remedy: `Name another place, or replace them: ${forced}`,
+    remedy: `Choose another location, or overwrite: ${forced}`,
   });
 }
 
@@ -91,7 +91,7 @@ export async function writeFiles(files: readonly NewFile[]): Promise<void> {
     await Promise.all(prepared.map(({ temporary }) => rm(temporary, { force: true })));
     throw pkiFailure(
       'E2D_PKI_FILE',
-      `The certificates and keys cannot be written (${textOf(cause)}).`,
+      `Cannot write the certificates and keys: ${textOf(cause)}.`,
       cause,
     );
   }
@@ -119,7 +119,8 @@ async function prepare({ path, content, kind }: NewFile): Promise<Prepared> {
   const target = await realpath(path).catch(() => path);
   const previous = await stat(target).catch(() => null);
   if (previous !== null && kind === 'certificate' && !holdsKey(content)) {
-    if (holdsKey(await readFile(target, 'utf8'))) throw new Error(`${path} holds a key, too`);
+    if (holdsKey(await readFile(target, 'utf8')))
+      throw new Error(`${path} also contains a private key, which would be overwritten`);
   }
   const folder = dirname(target);
   const temporary = join(folder, `.${basename(target)}.${randomBytes(6).toString('hex')}`);

@@ -36,8 +36,8 @@ function attribute({ type, value }: { readonly type: string; readonly value: str
   if (!printable.test(value) || value.length > longestName) {
     throw pkiFailure(
       'E2D_PKI_NAME',
-      `A name in a certificate has from 1 to ${longestName} printable characters, ` +
-        `not ${JSON.stringify(value.slice(0, 2 * longestName))}.`,
+      `A name in a certificate must have 1 to ${longestName} printable characters, but got ` +
+        `${JSON.stringify(value.slice(0, 2 * longestName))}.`,
     );
   }
   return new AttributeTypeAndValue({ type, value: new asn1js.Utf8String({ value }) });

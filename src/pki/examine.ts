@@ -84,17 +84,16 @@ export function examineAuthorities(file: PemFile): readonly Flaw[] {
     .filter(({ usages }) => !usages.ca)
     .map((one) =>
       flaw('no-authority', file, {
-        sentence: `The certificate of "${one.subject}" in ${file.path} is not one of an authority.`,
-        remedy: 'Give a file that holds certificates of authorities (CA:TRUE) only.',
+        sentence: `The certificate "${one.subject}" in ${file.path} is not a CA certificate.`,
+        remedy: 'Use a file that contains only CA certificates (CA:TRUE).',
       }),
     );
   if (blocks.length === all.length) return flaws;
   return [
     ...flaws,
     flaw('not-only-certificates', file, {
-      sentence: `The file of authorities ${file.path} holds more than certificates.`,
-      remedy:
-        'Take all but the certificates out of it: etcd cannot read it, and a key in it leaks.',
+      sentence: `The CA file ${file.path} contains PEM blocks that are not certificates.`,
+      remedy: 'Remove them. etcd cannot read such a file, and any key in it is exposed.',
     }),
   ];
 }
@@ -113,16 +112,16 @@ function read(file: PemFile): Certificate[] | Flaw {
     return [...readCertificates(file.pem)];
   } catch (error) {
     return flaw('unreadable-certificate', file, {
-      sentence: `The file ${file.path} cannot be used: ${textOf(error)}`,
-      remedy: 'Name a file with X.509 certificates in PEM.',
+      sentence: `Cannot use ${file.path}: ${textOf(error)}`,
+      remedy: 'Use a file with PEM-encoded X.509 certificates.',
     });
   }
 }
 
 function noCertificate(file: PemFile): Flaw {
   return flaw('no-certificate', file, {
-    sentence: `The file ${file.path} holds no certificate.`,
-    remedy: 'Name a file with X.509 certificates in PEM.',
+    sentence: `The file ${file.path} contains no certificate.`,
+    remedy: 'Use a file with PEM-encoded X.509 certificates.',
   });
 }
 
@@ -133,7 +132,7 @@ function keyFlaws({ x509, key: facts }: Certificate, request: Examination): read
     flaws.push(
       flaw('weak-key', certificate, {
         sentence: `The RSA key of the certificate ${certificate.path} has only ${facts.bits} bits.`,
-        remedy: `Issue it anew with a key of at least ${leastRsaBits} bits, or ECDSA P-256.`,
+        remedy: `Reissue it with an RSA key of at least ${leastRsaBits} bits, or with ECDSA P-256.`,
       }),
     );
   }
@@ -144,9 +143,9 @@ function keyFlaws({ x509, key: facts }: Certificate, request: Examination): read
   return [
     ...flaws,
     flaw('key-mismatch', key, {
-      sentence: `The private key ${key.path} does not belong to the certificate ${certificate.path}.`,
+      sentence: `The private key ${key.path} does not match the certificate ${certificate.path}.`,
       remedy:
-        'Name the key that it was issued for; or have both issued anew (e2d pki renew), as after a renewal that was cut short.',
+        'Use the matching key. If a renewal was interrupted, run "e2d pki renew" to reissue both.',
     }),
   ];
 }
@@ -159,9 +158,9 @@ function readKey(file: PemFile): KeyObject | Flaw {
     // OpenSSL's error message would not be helpful.
   }
   const sentence = isEncrypted
-    ? `The private key ${file.path} is encrypted with a password, which etcd cannot ask for.`
-    : `The file ${file.path} holds no private key that can be read.`;
-  const remedy = 'Name a file with a private key in PEM, without a password.';
+    ? `The private key ${file.path} is password-protected, which etcd does not support.`
+    : `The file ${file.path} contains no readable private key.`;
+  const remedy = 'Use a PEM-encoded private key without a password.';
   return flaw('unreadable-key', file, { sentence, remedy });
 }
 
@@ -176,8 +175,8 @@ function validityFlaws(
         'expired',
         { path },
         {
-          sentence: `The certificate ${path} expired on ${moment(notAfter)}.`,
-          remedy: 'Issue it anew (e2d pki renew).',
+          sentence: `The certificate ${path} expired on ${formatTime(notAfter)}.`,
+          remedy: 'Run "e2d pki renew".',
         },
       ),
     ];
@@ -189,9 +188,9 @@ function validityFlaws(
       { path },
       {
         sentence:
-          `The certificate ${path} is not valid before ${moment(notBefore)}; ` +
-          `the clock of this machine says ${moment(now)}.`,
-        remedy: 'Set the clock, or issue the certificate anew (e2d pki renew).',
+          `The certificate ${path} is not valid before ${formatTime(notBefore)}, and this ` +
+          `machine's clock shows ${formatTime(now)}.`,
+        remedy: 'Correct the clock, or run "e2d pki renew".',
       },
     ),
   ];
@@ -209,20 +208,22 @@ function chainFlaws(chain: readonly Certificate[], request: Examination): readon
     return [
       flaw('expired-authority', certificate, {
         sentence:
-          `The certificate ${certificate.path} was signed by the authority "${expired.subject}" ` +
-          `of ${authorities.path}, which is not valid: ${lifetime(expired)}.`,
-        remedy: 'Make a new authority, and issue all certificates anew.',
+          `The certificate ${certificate.path} was signed by the CA "${expired.subject}" in ` +
+          `${authorities.path}, which is only valid ${lifetime(expired)}.`,
+        remedy: 'Create a new CA and reissue all certificates.',
       }),
     ];
   }
   const namesake = trusted.some(({ subject }) => subject === leaf.issuer);
   const why = namesake
-    ? `an authority of the name "${leaf.issuer}" is there, but it has another key`
-    : `it was signed by "${leaf.issuer}"`;
+    ? `the CA named "${leaf.issuer}" in that file has a different key`
+    : `its issuer is "${leaf.issuer}"`;
   return [
     flaw('unknown-authority', certificate, {
-      sentence: `No authority of ${authorities.path} signed the certificate ${certificate.path}: ${why}.`,
-      remedy: 'Name the authority that signed it, or issue it anew (e2d pki gencerts).',
+      sentence:
+        `The certificate ${certificate.path} was not signed by any CA in ${authorities.path}: ` +
+        `${why}.`,
+      remedy: 'Use the CA that signed it, or reissue it with "e2d pki gencerts".',
     }),
   ];
 }
@@ -255,8 +256,12 @@ function usageFlaws({ usages }: Certificate, request: Examination): readonly Fla
     .filter((purpose) => !usages[purpose])
     .map((purpose) =>
       flaw('wrong-usage', certificate, {
-        sentence: `The certificate ${certificate.path} may not be used by a ${purpose}: its extended key usages leave out ${purpose}Auth.`,
-        remedy: `Issue it with the extended key usage ${purposes.map((one) => `${one}Auth`).join(' and ')}.`,
+        sentence:
+          `The certificate ${certificate.path} cannot be used by a ${purpose}: it lacks the ` +
+          `extended key usage ${purpose}Auth.`,
+        remedy:
+          'Reissue it with the extended key usage ' +
+          `${purposes.map((one) => `${one}Auth`).join(' and ')}.`,
       }),
     );
 }
@@ -268,11 +273,14 @@ function hostFlaws({ x509, names }: Certificate, request: Examination): readonly
   const known = [...names.dns, ...names.ips];
   const more = known.length > maxNamesShown ? ` and ${known.length - maxNamesShown} more` : '';
   const named = known.slice(0, maxNamesShown).join(', ');
-  const has = known.length === 0 ? 'it names no host at all' : `it names ${named}${more}`;
+  const has = known.length === 0 ? 'it lists no hosts' : `it lists only ${named}${more}`;
   return [
     flaw('wrong-host', certificate, {
-      sentence: `The certificate ${certificate.path} is not good for ${missing.join(', ')}: ${has}.`,
-      remedy: `Issue it for these hosts too (e2d pki gencerts --hosts ${missing.join(',')}).`,
+      sentence:
+        `The certificate ${certificate.path} is not valid for ${missing.join(', ')}: ` + `${has}.`,
+      remedy:
+        'Reissue it to include these hosts: run ' +
+        `"e2d pki gencerts --hosts ${missing.join(',')}".`,
     }),
   ];
 }
@@ -287,10 +295,10 @@ function isNamed(x509: Certificate['x509'], host: string): boolean {
 }
 
 function lifetime({ notBefore, notAfter }: Certificate): string {
-  return `it lives from ${moment(notBefore)} to ${moment(notAfter)}`;
+  return `from ${formatTime(notBefore)} to ${formatTime(notAfter)}`;
 }
 
-function moment(date: Date): string {
+function formatTime(date: Date): string {
   return date.toISOString().replace('.000Z', 'Z');
 }
 

@@ -35,10 +35,10 @@ export function expiryWarning(
 ): string | null {
   if (stage === null) return null;
   const when = inSeconds(notAfter);
-  if (stage === 0) return `the certificate ${path} ran out at ${when}: ${advice}`;
+  if (stage === 0) return `the certificate ${path} expired at ${when}: ${advice}`;
   const days = Math.floor(leftMs / dayMs);
   const left = days < 1 ? 'less than a day' : days === 1 ? 'one day' : `${days} days`;
-  return `the certificate ${path} runs out at ${when}, in ${left}: ${advice}`;
+  return `the certificate ${path} expires at ${when}, in ${left}: ${advice}`;
 }
 
 /** Formats a time in UTC with whole seconds, as in certificates. */

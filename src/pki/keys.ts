@@ -36,7 +36,7 @@ export function readPrivateKey(pem: string, code: PkiCode): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch (cause) {
-    throw pkiFailure(code, `The private key cannot be read (${textOf(cause)}).`, cause);
+    throw pkiFailure(code, `Cannot read the private key: ${textOf(cause)}.`, cause);
   }
 }
 
@@ -46,7 +46,7 @@ export function readPublicKey(info: PublicKeyInfo, code: PkiCode): KeyObject {
     const key = Buffer.from(info.toSchema().toBER());
     return createPublicKey({ key, format: 'der', type: 'spki' });
   } catch (cause) {
-    throw pkiFailure(code, `The public key cannot be read (${textOf(cause)}).`, cause);
+    throw pkiFailure(code, `Cannot read the public key: ${textOf(cause)}.`, cause);
   }
 }
 
@@ -55,11 +55,15 @@ export function keyFlaw(key: KeyObject): string | null {
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key;
   if (type === 'rsa') {
     const bits = details?.modulusLength ?? 0;
-    return bits < leastRsaBits ? `an RSA key of ${bits} bits; ${leastRsaBits} are needed` : null;
+    return bits < leastRsaBits
+      ? `an RSA key of ${bits} bits; at least ${leastRsaBits} are required`
+      : null;
   }
-  if (type !== 'ec') return `a key of the kind ${type}; only RSA and ECDSA keys can be used`;
+  if (type !== 'ec') return `a key of type ${type}; only RSA and ECDSA are supported`;
   const curve = details?.namedCurve ?? '';
-  return curves.includes(curve) ? null : `an ECDSA key on the curve ${curve}, which TLS lacks`;
+  return curves.includes(curve)
+    ? null
+    : `an ECDSA key on the curve ${curve}, which TLS does not support`;
 }
 
 /** Returns the algorithm for a new key that replaces this one. */

@@ -65,7 +65,7 @@ export function readCertificates(pem: string | Buffer): readonly Certificate[] {
   const blocks = pem.toString().match(certificateBlock) ?? [];
   if (blocks.length <= maxCertificatesPerFile) return blocks.map(readOne);
   throw unusable(
-    `The file holds ${blocks.length} certificates, and at most ${maxCertificatesPerFile} are read.`,
+    `The file contains ${blocks.length} certificates, and the limit is ${maxCertificatesPerFile}.`,
   );
 }
 
@@ -73,14 +73,14 @@ function readOne(pem: string, index: number): Certificate {
   try {
     return factsOf(new X509Certificate(pem));
   } catch (cause) {
-    throw unusable(`Certificate ${index + 1} of the file cannot be read.`, cause);
+    throw unusable(`Cannot parse certificate ${index + 1} in the file.`, cause);
   }
 }
 
 function unusable(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_BAD_CERTIFICATE',
-    remedy: 'Name a file with X.509 certificates in PEM, the needed ones only.',
+    remedy: 'Use a PEM file that contains only the X.509 certificates you need.',
     cause,
   });
 }
@@ -117,7 +117,7 @@ function factsOf(x509: X509Certificate): Certificate {
 
 function dateOf(text: string): Date {
   const date = new Date(text);
-  if (Number.isNaN(date.getTime())) throw new RangeError(`"${text}" is no date`);
+  if (Number.isNaN(date.getTime())) throw new RangeError(`"${text}" is not a valid date`);
   return date;
 }
 

@@ -23,7 +23,7 @@ export function signatureAlgorithm(key: KeyObject): AlgorithmIdentifier {
   const keyType = key.asymmetricKeyType;
   const digest = digestFor(key);
   const found = signatureAlgorithms.find((one) => one.keyType === keyType && one.digest === digest);
-  if (found === undefined) throw new TypeError(`keyFlaw lets no key of the kind ${keyType} pass`);
+  if (found === undefined) throw new TypeError(`unsupported key type ${keyType}`);
   return new AlgorithmIdentifier({
     algorithmId: found.oid,
     ...(keyType === 'rsa' && { algorithmParams: new asn1js.Null() }),

@@ -38,12 +38,12 @@ export interface SignedCertificate {
 export function openSigner(certificates: string, keyPem: string): Signer {
   const key = readPrivateKey(keyPem, 'E2D_PKI_AUTHORITY');
   const flaw = keyFlaw(key);
-  if (flaw !== null) throw refusal(`The authority has ${flaw}.`);
+  if (flaw !== null) throw refusal(`The CA has ${flaw}.`);
   const x509 = ownCertificate(certificates, key);
   const certificate = Certificate.fromBER(x509.raw);
   const { commonName } = subjectIn(certificate.subject);
   if (!x509.ca) {
-    throw refusal(`The certificate ${JSON.stringify(commonName)} is not that of an authority.`);
+    throw refusal(`The certificate ${JSON.stringify(commonName)} is not a CA certificate.`);
   }
   const { notBefore, notAfter } = certificate;
   return {
@@ -85,38 +85,38 @@ export function hasSigned({ x509: authority }: Signer, pem: string): boolean {
 }
 
 function refuseInvalidCa({ commonName, notBefore, notAfter }: Signer, now: Date): void {
-  const authority = `The authority ${JSON.stringify(commonName)}`;
-  if (now >= notAfter) throw refusal(`${authority} has expired at ${notAfter.toISOString()}.`);
+  const authority = `The CA ${JSON.stringify(commonName)}`;
+  if (now >= notAfter) throw refusal(`${authority} expired at ${notAfter.toISOString()}.`);
   if (now >= notBefore) return;
   throw refusal(
-    `${authority} is not valid before ${notBefore.toISOString()}, ` +
-      `and the clock of this machine says ${now.toISOString()}.`,
+    `${authority} is not valid before ${notBefore.toISOString()}, and this machine's clock ` +
+      `shows ${now.toISOString()}.`,
   );
 }
 
 function ownCertificate(text: string, key: KeyObject): X509Certificate {
   const blocks = pemBlocks(text).filter(({ label }) => label === 'CERTIFICATE');
   if (blocks.length === 0) {
-    throw refusal('What was given as the certificate of the authority holds none in PEM.');
+    throw refusal('The CA file contains no PEM certificate.');
   }
   if (blocks.length > maxCertificatesPerFile) {
     throw refusal(
-      `What was given as the certificate of the authority holds ${blocks.length} of them, ` +
-        `and at most ${maxCertificatesPerFile} are read.`,
+      `The CA file contains ${blocks.length} certificates, and the limit is ` +
+        `${maxCertificatesPerFile}.`,
     );
   }
   for (const { der } of blocks) {
     const certificate = parse(der);
     if (certificate.checkPrivateKey(key)) return certificate;
   }
-  throw refusal('The key of the authority does not belong to its certificate.');
+  throw refusal('The CA key does not match the CA certificate.');
 }
 
 function parse(der: Buffer): X509Certificate {
   try {
     return new X509Certificate(der);
   } catch (cause) {
-    throw refusal('The certificate of the authority cannot be read.', cause);
+    throw refusal('Cannot parse the CA certificate.', cause);
   }
 }
 

@@ -13,8 +13,8 @@ export async function run(invocation: Invocation): Promise<number> {
   const hosts = [...hostsFlag(invocation), ...(detected === undefined ? [] : [detected])];
   if (hosts.length === 0) {
     invocation.terminal.err(
-      'Warning: this machine has no address besides loopback ones, and --hosts names none: ' +
-        'other machines cannot use these certificates.\n',
+      'Warning: other machines cannot use these certificates, because this machine has only ' +
+        'loopback addresses and --hosts is not set.\n',
     );
   }
   const orders = profiles.map((profile) => ({

@@ -24,8 +24,8 @@ export async function run(invocation: Invocation): Promise<number> {
   reportWrittenCertificates([{ certFile, keyFile, notAfter, isCutShort: false }], invocation);
   if (isOn('json', invocation)) return 0;
   invocation.terminal.out(
-    'Who has the key can make any certificate of the cluster: keep it off machines that need not ' +
-      'renew theirs.\nNext: e2d pki gencerts, for each machine.\n',
+    'Anyone with the CA key can issue any certificate for the cluster. Keep it only on ' +
+      'machines that must renew their own.\nNext, run "e2d pki gencerts" for each machine.\n',
   );
   return 0;
 }

@@ -11,18 +11,21 @@ export async function run(invocation: Invocation): Promise<number> {
   const profile = profiles.find((one) => one === asked);
   const role = textFlag('role', invocation);
   if (profile === undefined) {
-    throw usageError(`--profile is needed: ${profiles.join(', ')}.`, invocation);
+    throw usageError(`--profile is required: one of ${profiles.join(', ')}.`, invocation);
   }
   if (role !== undefined && profile !== 'client') {
-    throw usageError('--role is for people and programs: give --profile client.', invocation);
+    throw usageError('--role requires --profile client.', invocation);
   }
   const name = textFlag('name', invocation);
   // The default name is that of the nodes' own clients, which have full access to etcd.
   if (name === undefined && profile === 'client') {
-    throw usageError('--name is needed: to etcd it is the user, and no two share one.', invocation);
+    throw usageError(
+      '--name is required. etcd uses it as the user name, so it must be unique.',
+      invocation,
+    );
   }
   if (name === rootUser) {
-    throw usageError('--name root is kept: "e2d etcd root-issue" issues one for it.', invocation);
+    throw usageError('--name root is reserved. Run "e2d etcd root-issue" instead.', invocation);
   }
   const dir = resolve(textFlag('output-dir', invocation) ?? '.');
   const order = {

@@ -7,31 +7,31 @@ import { readCertificates } from '../../pki/read-certificates.ts';
 import { table } from '../output/table.ts';
 
 const phases: Readonly<Record<RotationPhase, string>> = {
-  'trust-both': 'phase 1 of 3, trust-both: every node trusts both authorities',
-  reissue: 'phase 2 of 3, reissue: every node takes certificates of the new authority',
-  'drop-old': 'phase 3 of 3, drop-old: no node trusts the old authority any more',
-  done: 'done: the new authority is the only one',
-  abort: 'called off: every node trusts the old authority alone again',
-  aborted: 'called off, and the old authority is the only one',
+  'trust-both': 'phase 1 of 3 (trust-both), making every node trust both CAs',
+  reissue: 'phase 2 of 3 (reissue), giving every node certificates from the new CA',
+  'drop-old': 'phase 3 of 3 (drop-old), removing the old CA from every node',
+  done: 'done, only the new CA is trusted',
+  abort: 'aborting, making every node trust only the old CA again',
+  aborted: 'aborted, only the old CA is trusted',
 };
 
 const steps: Readonly<Record<MemberProgress['step'], string>> = {
-  unheard: 'not heard of in this phase yet',
-  files: 'its files of authorities',
-  etcd: 'a restart of its etcd',
-  certificates: 'its certificates',
-  done: 'nothing: done',
+  unheard: 'no report in this phase yet',
+  files: 'waiting for updated CA files',
+  etcd: 'waiting for an etcd restart',
+  certificates: 'waiting for new certificates',
+  done: 'done',
 };
 
 export function phaseLine({ phase }: Pick<Rotation, 'phase'>): string {
-  return `The change of authorities is ${phases[phase]}.`;
+  return `CA rotation: ${phases[phase]}.`;
 }
 
 /** Renders a CA rotation, for `--status` and for live progress on a terminal. */
 export function rotationLines(state: RotationState, now: Date): readonly string[] {
   const { rotation } = state;
   if (rotation === null) {
-    return ['The authorities of this cluster were never changed.', ...unheard(state)];
+    return ['The CA of this cluster has never been rotated.', ...unheard(state)];
   }
   const progress = progressOf({ ...state, rotation }, now);
   const rows = progress.map(({ name, standing, step }) => [
@@ -42,11 +42,11 @@ export function rotationLines(state: RotationState, now: Date): readonly string[
     // After the rotation, a member that never reported the last phase no longer blocks it.
     step === 'unheard' && !isUnderWay(rotation.phase) ? steps.done : steps[step],
   ]);
-  const header = ['MEMBER', 'FILES TRUST', 'ETCD TRUSTS', 'SHOWS', 'WAITS FOR'];
+  const header = ['MEMBER', 'FILES TRUST', 'ETCD TRUSTS', 'CERT ISSUER', 'STATUS'];
   return [
     phaseLine(rotation),
     ...(['old', 'new'] as const).map((which) => `  ${which}  ${authorityLine(rotation[which])}`),
-    ...table(header, rows, ['FILES TRUST', 'ETCD TRUSTS', 'SHOWS']),
+    ...table(header, rows, ['FILES TRUST', 'ETCD TRUSTS', 'CERT ISSUER']),
     ...progress.flatMap(problemLines),
   ];
 }
@@ -84,24 +84,24 @@ export function newsOf(
     const problems = problemLines({ ...one, problems: one.problems.filter(isNew) });
     return last?.step === one.step
       ? problems
-      : [harmless(`${one.name} waits for ${steps[one.step]}.`), ...problems];
+      : [harmless(`${one.name}: ${steps[one.step]}.`), ...problems];
   });
 }
 
 function unheard({ members, reports }: RotationState): readonly string[] {
   return members
     .filter(({ id }) => !reports.has(id))
-    .map(({ id, name }) => harmless(`Member ${name || id} has not told whom it trusts.`));
+    .map(({ id, name }) => harmless(`Member ${name || id} has not reported which CAs it trusts.`));
 }
 
 function authorityLine({ certificate, fingerprint }: Rotation['old']): string {
   const [named] = readCertificates(certificate);
   const until = named?.notAfter.toISOString() ?? 'unknown';
-  return harmless(`"${named?.subject ?? ''}" until ${until}, SHA-256 ${fingerprint}`);
+  return harmless(`"${named?.subject ?? ''}", expires ${until}, SHA-256 ${fingerprint}`);
 }
 
 /** Returns one value such as `both`, or `new/old` if the parts differ. */
 function wordsOf(parts: readonly string[]): string {
   const changed = parts.filter((part) => part !== 'neither' && part !== 'other');
-  return [...new Set(changed)].sort().join('/') || 'another';
+  return [...new Set(changed)].sort().join('/') || 'other';
 }

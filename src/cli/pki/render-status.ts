@@ -26,7 +26,7 @@ export function renderCertificates(all: readonly CheckedCertificateFile[], now: 
   return [
     ...(rows.length > 0 ? table(header, rows, spare) : []),
     ...(soon.length > 0 ? ['', ...soon] : []),
-    ...(problems.length > 0 ? ['', ...problems.map((problem) => `WRONG: ${problem}`)] : []),
+    ...(problems.length > 0 ? ['', ...problems.map((problem) => `PROBLEM: ${problem}`)] : []),
     '',
   ].join('\n');
 }

@@ -74,8 +74,9 @@ async function withAuthorities(
   if (first !== undefined && signable.length === 0) throw first.problem;
   for (const { certFile, caCertFile, problem } of leftOut) {
     invocation.terminal.err(
-      `Warning: ${certFile} is not renewed. ${problem.message} With KEY, the private key of ` +
-        `${caCertFile}, do: ${commandLineWith('--ca-key KEY', invocation)}\n`,
+      `Warning: ${certFile} was not renewed. ${problem.message} To renew it, run this with KEY ` +
+        `set to the private key of ${caCertFile}: ` +
+        `${commandLineWith('--ca-key KEY', invocation)}\n`,
     );
   }
   return signable;
@@ -89,7 +90,7 @@ async function renew(
   return authority.renew(old, options).catch((error: unknown) => {
     if (!(error instanceof E2dError)) throw error;
     const { code, message } = error;
-    const told = `${path} cannot be renewed, and nothing was written: ${message}`;
+    const told = `Cannot renew ${path}, so nothing was written. ${message}`;
     throw new E2dError(told, { code, cause: error });
   });
 }
@@ -121,7 +122,7 @@ async function filesToRenew(
   if (present.length > 0) return present.map(signed);
   throw pkiFailure(
     'E2D_PKI_FILE',
-    `There is no ${profiles.map((profile) => `${profile}.crt`).join(', ')} in ${dir}.`,
+    `Found none of ${profiles.map((profile) => `${profile}.crt`).join(', ')} in ${dir}.`,
   );
 }
 
@@ -129,5 +130,5 @@ async function withKey(given: string): Promise<PairFiles> {
   const certFile = resolve(given);
   const keyFile = await findKeyFileFor(certFile);
   if (keyFile !== undefined) return { certFile, keyFile };
-  throw pkiFailure('E2D_PKI_FILE', `The key of ${certFile} is not beside it.`);
+  throw pkiFailure('E2D_PKI_FILE', `Cannot find the key for ${certFile} in the same directory.`);
 }

@@ -56,7 +56,7 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-const resumable = 'Run it again when you like: it goes on from where it is.';
+const resumable = 'Run the command again at any time to resume the CA rotation.';
 
 interface RotationParts {
   readonly etcd: RotationEtcd;
@@ -79,7 +79,7 @@ async function carryOut(parts: RotationParts): Promise<RotationState> {
     progress.show(asked.state, systemClock.wallTime());
     const outcome: Outcome = await step(asked, { ...parts, hasBegun }).catch((problem: unknown) => {
       if (!(problem instanceof EtcdFault)) throw problem;
-      progress.trouble(`It is tried again, for etcd did not do its part (${problem.message}).`);
+      progress.trouble(`The request to etcd failed (${problem.message}). Retrying.`);
       return 'goes-on';
     });
     if (outcome === 'over') return asked.state;
@@ -99,11 +99,12 @@ function refuseEarlyDrop(state: RotationState, authority: Authority | null): voi
   const now = systemClock.wallTime();
   if (hasBegun && mayDropOldCa(rotation, reportedParts({ ...state, rotation }, now))) return;
   throw new E2dError(
-    'The old authority cannot go yet: no client has a certificate of the new one.',
+    'Cannot drop the old CA yet: clients first need certificates from the new CA.',
     {
       code: 'E2D_ROTATION_REFUSED',
       remedy:
-        'Run it without --drop-old first, and then give every client one of the new authority.',
+        'Run this command without --drop-old first, then give every client a certificate from ' +
+        'the new CA.',
     },
   );
 }
@@ -123,18 +124,18 @@ async function step(
   const carrying = { endpoint, now, bounds, mayDropOld: isOn('drop-old', invocation) };
   const isOfOther = isAnother(authority, rotation);
   // If another operator aborted the rotation meanwhile, do not start a new one.
-  const isCalledOff = rotation?.phase === 'abort' || (hasBegun && rotation?.phase === 'aborted');
-  if (!isAbort && isCalledOff) throw calledOff();
+  const isAborted = rotation?.phase === 'abort' || (hasBegun && rotation?.phase === 'aborted');
+  if (!isAbort && isAborted) throw abortedError();
   if (authority !== null && old !== null && (rotation === null || isEnded(rotation, isOfOther))) {
     const begun = await beginRotation(state, await old(), { ...carrying, authority });
-    if (begun) progress.say('The change of authorities has begun.');
+    if (begun) progress.say('CA rotation started.');
     return begun ? 'begun' : 'goes-on';
   }
   if (rotation === null) return 'over';
   if (!isAbort && isOfOther) throw another(rotation);
   const made = await moveOn({ ...state, rotation }, { ...carrying, authority });
   for (const { member, role, subject } of made.kind === 'reissue' ? made.certificates : []) {
-    progress.say(harmless(`Issued anew: the ${role} certificate of ${member}, "${subject}".`));
+    progress.say(harmless(`Reissued the ${role} certificate of ${member} ("${subject}").`));
   }
   if (made.kind === 'held') progress.say(held);
   const isOver = made.kind === 'held' || !isUnderWay(rotation.phase);
@@ -142,8 +143,8 @@ async function step(
 }
 
 const held =
-  'Every member shows certificates of the new authority. Give every client of the cluster one, ' +
-  'too, and then run it again with --drop-old: who shows one of the old authority is refused then.';
+  'All members now use certificates from the new CA. Give every client one too, then run this ' +
+  'command again with --drop-old. After that, certificates from the old CA are rejected.';
 
 /** Checks whether a CA is given and differs from the rotation's new CA. */
 function isAnother(authority: Authority | null, rotation: Rotation | null): boolean {
@@ -172,11 +173,11 @@ function refuseBadMix(invocation: Invocation): void {
   const given = ['new-ca-cert', 'new-ca-key'].filter((name) => textFlag(name, invocation));
   const problems: string[] = [];
   if (wanted.length > 1) {
-    problems.push(`${wanted.map((name) => `--${name}`).join(' and ')} are not given together.`);
+    problems.push(`${wanted.map((name) => `--${name}`).join(' and ')} cannot be used together.`);
   }
   const isForAll = wanted.length === 0 || wanted[0] === 'drop-old';
   if (isForAll && given.length < 2) {
-    problems.push('The new authority signs: give --new-ca-cert and --new-ca-key.');
+    problems.push('--new-ca-cert and --new-ca-key are required to sign the new certificates.');
   }
   if (problems.length > 0) throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
 }
@@ -216,9 +217,9 @@ async function oldAuthority(
 }
 
 function withoutOldKey(): E2dError {
-  return new E2dError('The old authority must confirm the new one, and its key is not given.', {
+  return new E2dError('The key of the old CA is required to authorize the new CA.', {
     code: 'E2D_ROTATION_REFUSED',
-    remedy: 'Name it with --old-ca-key; where it is lost, docs/pki-rotation.md tells what to do.',
+    remedy: 'Pass it with --old-ca-key. If the key is lost, see docs/pki-rotation.md.',
   });
 }
 
@@ -226,20 +227,22 @@ function fingerprintOf({ certificate }: Authority): string | undefined {
   return readCertificates(certificate)[0]?.fingerprint;
 }
 
-function calledOff(): E2dError {
-  return new E2dError('The change of authorities was called off.', {
+function abortedError(): E2dError {
+  return new E2dError('The CA rotation was aborted.', {
     code: 'E2D_ROTATION_REFUSED',
-    remedy: 'Where --status shows that it is not over yet, finish it with --abort.',
+    remedy: 'If --status shows that the abort is incomplete, finish it with --abort.',
   });
 }
 
 function another(rotation: Rotation): E2dError {
   return new E2dError(
-    `Another change of authorities is under way, to the one with the SHA-256 fingerprint ` +
+    'Another CA rotation is in progress, to the CA with SHA-256 fingerprint ' +
       `${rotation.new.fingerprint}.`,
     {
       code: 'E2D_ROTATION_REFUSED',
-      remedy: 'Finish that first, with its --new-ca-cert and --new-ca-key; --status shows it.',
+      remedy:
+        'Finish that rotation first, using its --new-ca-cert and --new-ca-key. Pass --status ' +
+        'to see its progress.',
     },
   );
 }

@@ -81,7 +81,7 @@ export class RotationEtcd {
           faults.push(problem);
         }
       }
-      onTrouble(`No member answers; it is tried again (${faults.at(0)?.message ?? ''}).`);
+      onTrouble(`No member is reachable (${faults.at(0)?.message ?? ''}). Retrying.`);
       await pause(1_000, undefined, { signal });
     }
   }
@@ -142,8 +142,8 @@ function isPassing({ code }: EtcdFault): boolean {
 }
 
 function withoutTls(): E2dError {
-  return new E2dError('This node speaks no TLS, so that there is no authority to change.', {
+  return new E2dError('This node does not use TLS, so there is no CA to rotate.', {
     code: 'E2D_ROTATION_REFUSED',
-    remedy: 'Give the same TLS options as to "e2d run", or its --config.',
+    remedy: 'Pass the same TLS options or --config as for "e2d run".',
   });
 }

@@ -52,9 +52,9 @@ export async function readText(path: string): Promise<string> {
       await file.close();
     }
   } catch (cause) {
-    throw pkiFailure('E2D_PKI_FILE', `${path} cannot be read (${textOf(cause)}).`, cause);
+    throw pkiFailure('E2D_PKI_FILE', `Cannot read ${path}: ${textOf(cause)}.`, cause);
   }
-  throw pkiFailure('E2D_PKI_FILE', `${path} is too long for a file of certificates or keys.`);
+  throw pkiFailure('E2D_PKI_FILE', `${path} is too large to be a certificate or key file.`);
 }
 
 export function textFlag(name: string, invocation: Invocation): string | undefined {
@@ -115,8 +115,8 @@ export function reportWrittenCertificates(all: readonly Written[], told: Invocat
   const end = all.find(({ isCutShort }) => isCutShort)?.notAfter;
   if (end !== undefined && (isAskedFor || end.getTime() - Date.now() < soonMs)) {
     terminal.err(
-      `Warning: the authority expires at ${end.toISOString()}, and with it what it signs: ` +
-        'the lifetime was cut short.\n',
+      'Warning: the certificate lifetime was shortened, because the CA expires at ' +
+        `${end.toISOString()}.\n`,
     );
   }
   if (isOn('json', told)) {
@@ -131,7 +131,7 @@ export function reportWrittenCertificates(all: readonly Written[], told: Invocat
   }
   const lines = all.map(
     ({ certFile, keyFile, notAfter }) =>
-      `Wrote ${certFile} and its key ${keyFile}: valid until ${notAfter.toISOString()}.\n`,
+      `Wrote ${certFile} and its key ${keyFile}, valid until ${notAfter.toISOString()}.\n`,
   );
   terminal.out(lines.join(''));
 }

@@ -54,8 +54,8 @@ async function ofFiles(
   const authorities = isTrusted ? await authoritiesAt(caCertFile) : undefined;
   if (authorities === undefined) {
     terminal.err(
-      `Warning: ${caCertFile} is not there, so who signed the certificates is not checked; ` +
-        '--ca-cert names the authority.\n',
+      `Warning: ${caCertFile} does not exist, so issuers are not verified. Pass the CA ` +
+        'certificate with --ca-cert.\n',
     );
   }
   const files = named.length > 0 ? named.map((path) => resolve(path)) : await allIn(dir);
@@ -69,7 +69,7 @@ async function authoritiesAt(path: string): Promise<PemFile> {
 
 async function allIn(dir: string): Promise<readonly string[]> {
   const files = await certificateFilesIn(dir).catch((cause: unknown) => {
-    throw pkiFailure('E2D_PKI_FILE', `${dir} cannot be read (${textOf(cause)}).`, cause);
+    throw pkiFailure('E2D_PKI_FILE', `Cannot read ${dir}: ${textOf(cause)}.`, cause);
   });
   if (files.length > 0) return files;
   throw pkiFailure('E2D_PKI_FILE', `There is no certificate in ${dir}.`);

@@ -96,5 +96,7 @@ function authorityProblems(file: PemFile, { certificates, key, now }: Judging): 
 async function accessProblems(keyFile: string): Promise<readonly string[]> {
   const { mode } = await stat(keyFile);
   if ((mode & 0o007) === 0) return [];
-  return [`The key ${keyFile} is open to every user of this machine. Do chmod 600 ${keyFile}.`];
+  return [
+    `The key ${keyFile} is accessible to all users on this machine. Run "chmod 600 ${keyFile}".`,
+  ];
 }
