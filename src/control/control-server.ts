@@ -52,9 +52,9 @@ export async function serveControl(
   } catch (cause) {
     const explained = explainDiskTrouble(cause, dirname(socketPath));
     if (explained instanceof E2dError) throw explained;
-    throw new E2dError(`The control socket ${socketPath} cannot be made: ${textOf(cause)}.`, {
+    throw new E2dError(`Cannot create the control socket ${socketPath}: ${textOf(cause)}.`, {
       code: 'E2D_CONTROL_SOCKET',
-      remedy: 'Choose a --state-dir with a shorter path (a socket path holds about 100 bytes).',
+      remedy: 'Use a shorter --state-dir. Socket paths are limited to about 100 bytes.',
       cause,
     });
   }
@@ -95,8 +95,10 @@ function refusalOf(problem: E2dError | null): ErrorAnswer | null {
 }
 
 function missingTokenError(tokenPath: string): ErrorAnswer {
-  return refusal('the request does not show the token of this e2d', {
-    remedy: `Ask with this version of e2d, as the user that it runs as or as root: the token is in ${tokenPath}.`,
+  return refusal('the control token is missing or wrong', {
+    remedy:
+      'Use the same e2d version as the node, and run it as root or as the user that runs e2d. ' +
+      `The token is in ${tokenPath}.`,
     code: 'E2D_CONTROL_DENIED',
   });
 }

@@ -25,7 +25,7 @@ export async function readRemoteFiles(files: RemoteControlFiles): Promise<Secure
   try {
     createSecureContext({ ca, cert, key });
   } catch (cause) {
-    throw unusableTlsFile(files.keyFile, `it is no private key of ${files.certFile}`, cause);
+    throw unusableTlsFile(files.keyFile, `it is not the private key for ${files.certFile}`, cause);
   }
   return { ca, cert, key };
 }
@@ -69,7 +69,7 @@ export async function reloadRenewedCertificates(
     try {
       server.setSecureContext({ ...(await readRemoteFiles(files)), ...context });
     } catch (problem) {
-      onTrouble(`keeps its former certificate: ${textOf(problem)}`);
+      onTrouble(`keeps using its previous certificate: ${textOf(problem)}`);
     }
   };
   const timer = setInterval(() => void look(), lookEveryMs);
@@ -81,6 +81,6 @@ function expectCertificate(path: string, pem: Buffer): void {
   try {
     new X509Certificate(pem);
   } catch (cause) {
-    throw unusableTlsFile(path, 'it holds no certificate', cause);
+    throw unusableTlsFile(path, 'it contains no certificate', cause);
   }
 }

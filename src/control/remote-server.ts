@@ -84,7 +84,8 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
   server.on('connection', (socket: Socket) => door.enter(socket));
   server.on('tlsClientError', (problem, socket) => {
     onTurnedAway(
-      `No TLS with ${socket.remoteAddress ?? 'a client'}: ${harmless(textOf(problem).trim())}.`,
+      `TLS handshake with ${socket.remoteAddress ?? 'a client'} failed: ` +
+        `${harmless(textOf(problem).trim())}.`,
     );
     socket.destroy();
   });
@@ -98,11 +99,11 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
     answerOne(socket, answer, isKnown ? limits : { ...limits, wholeMs: limits.strangerMs });
   });
   await listen(server, { host, port });
-  server.on('error', (problem) => options.onTrouble(`Remote control: ${textOf(problem)}.`));
+  server.on('error', (problem) => options.onTrouble(`Admin API error: ${textOf(problem)}.`));
   const endRenewal = await reloadRenewedCertificates(server, {
     ...options,
     context: commonTlsOptions,
-    onTrouble: (sentence) => options.onTrouble(`Remote control ${sentence}`),
+    onTrouble: (sentence) => options.onTrouble(`The admin API ${sentence}`),
   });
   const address = server.address();
   return {
@@ -122,16 +123,16 @@ export function admit(socket: TLSSocket): RemoteCaller | ErrorAnswer {
   const code = 'E2D_CONTROL_DENIED';
   const certificate = socket.getPeerCertificate();
   if (certificate?.raw === undefined) {
-    const remedy = 'Ask with --client-cert and --client-key.';
-    return refusal('no client certificate was shown', { code, remedy });
+    const remedy = 'Pass --client-cert and --client-key.';
+    return refusal('no client certificate was presented', { code, remedy });
   }
   if (!socket.authorized || socket.isSessionReused()) {
-    const why = String(socket.authorizationError ?? 'it was not shown anew');
+    const why = String(socket.authorizationError ?? 'TLS session resumption is not allowed');
     const remedy =
       why === 'CERT_HAS_EXPIRED'
-        ? 'It has run out: have it renewed, by "e2d pki renew" where e2d made it.'
-        : 'Ask with a client certificate of the authority of --control-ca-cert.';
-    return refusal(`the client certificate is not accepted (${why})`, { code, remedy });
+        ? 'The certificate has expired. If e2d issued it, renew it with "e2d pki renew".'
+        : 'Use a client certificate signed by the CA in --control-ca-cert.';
+    return refusal(`the client certificate was rejected (${why})`, { code, remedy });
   }
   const role = roleOf(certificate);
   if (role === null) return noRole(certificate);
@@ -184,9 +185,9 @@ async function listen(
     server.listen(port, host);
     await once(server, 'listening');
   } catch (cause) {
-    throw new E2dError(`Remote control cannot be served at ${host}:${port}: ${textOf(cause)}.`, {
+    throw new E2dError(`The admin API cannot listen on ${host}:${port}: ${textOf(cause)}.`, {
       code: 'E2D_CONTROL_ADDR',
-      remedy: 'Give --control-addr an address of this machine with a port that nothing else uses.',
+      remedy: 'Set --control-addr to a local address with a free port.',
       cause,
     });
   }

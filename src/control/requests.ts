@@ -108,7 +108,7 @@ export async function serveLine(
     const isExpected = problem instanceof E2dError;
     answer = isExpected
       ? refusal(why, problem.remedy === undefined ? {} : { remedy: problem.remedy })
-      : refusal(`the request cannot be served (${why})`);
+      : refusal(`the request could not be processed (${why})`);
   }
   const { method = null, token: _, ...parameters } = request ?? {};
   const isOrder = method !== null && needsOperator(method);
@@ -129,13 +129,13 @@ function requestIn(line: string): Request {
   const request = requestSchema.safeParse(parsed(line));
   if (request.success) return request.data;
   const [issue] = request.error.issues;
-  throw new Error(`${issue?.path.join('.') || 'it'}: ${issue?.message}`);
+  throw new Error(`${issue?.path.join('.') || 'request'}: ${issue?.message}`);
 }
 
 function parsed(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch {
-    throw new Error('it is no JSON');
+    throw new Error('it is not valid JSON');
   }
 }

@@ -50,21 +50,21 @@ export function roleOf({ subject }: Pick<PeerCertificate, 'subject'>): AccessRol
 /** Returns the common name of a certificate for a log: one line of at most 100 characters. */
 export function nameOf({ subject }: Pick<PeerCertificate, 'subject'>): string {
   const name = several(subject?.CN).join(', ').replaceAll(/\p{C}/gu, '?').slice(0, 100);
-  return name === '' ? 'a client without a name' : name;
+  return name === '' ? 'an unnamed client' : name;
 }
 
 /** Returns null if the caller may call the method, or an error that names the required role. */
 export function mayCall(caller: Caller, method: string): ErrorAnswer | null {
   if (caller.kind === 'local' || caller.role === 'operator' || !needsOperator(method)) return null;
-  return refusal(`"${method}" takes the role of an operator, and ${caller.name} is a viewer`, {
-    remedy: `Ask with a client certificate whose organization (O) is ${organizations.operator}.`,
+  return refusal(`"${method}" requires the operator role, but ${caller.name} has the viewer role`, {
+    remedy: `Use a client certificate whose organization (O) is ${organizations.operator}.`,
     code: 'E2D_CONTROL_DENIED',
   });
 }
 
 /** Returns the error for a certificate that the CA signed but that grants no role. */
 export function noRole(certificate: Pick<DetailedPeerCertificate, 'subject'>): ErrorAnswer {
-  return refusal(`the certificate of ${nameOf(certificate)} gives no role`, {
+  return refusal(`the certificate of ${nameOf(certificate)} grants no role`, {
     remedy:
       `Use a client certificate whose organization (O) is ${organizations.viewer} (read-only) ` +
       `or ${organizations.operator}. Create one with ` +

@@ -34,7 +34,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const { unit, isOurs } = plan;
     if (isOurs || (await askLocalStatus(plan.config.stateDir)) !== null) {
       if (unit !== null && isOurs) await startService({ ...plan, unit }, signal);
-      terminal.out(`An e2d looks after ${plan.config.name} already: see "e2d status".\n`);
+      terminal.out(`${plan.config.name} is already managed by e2d. Run "e2d status".\n`);
       return 0;
     }
     const { tls } = await endpointTls(plan.config.tls);
@@ -50,8 +50,8 @@ export async function run(invocation: Invocation): Promise<number> {
       enforcePreflight(await checkAdoption(plan, { running, terminal, signal }), terminal.err);
       if (isOn('dry-run', invocation)) return 0;
       await askFor(plan, invocation, signal);
-      const anew = endpoints.at(plan.config.urls.clientAdvertise);
-      await adopt(plan, { own, anew, seen, look, signal });
+      const restarted = endpoints.at(plan.config.urls.clientAdvertise);
+      await adopt(plan, { own, restarted, seen, look, signal });
       terminal.out(sanitizeLines(renderDone(plan, seen)));
       return 0;
     } finally {
@@ -68,7 +68,7 @@ async function askFor(
   if (isOn('yes', invocation)) return;
   const name = config.name ?? '';
   await confirm({
-    sentence: `e2d looks after ${name} from then on.`,
+    sentence: `e2d will manage ${name} from now on.`,
     word: name,
     command: commandLineWith('--yes', invocation),
     terminal: invocation.terminal,
@@ -84,7 +84,7 @@ function clientUrlOf({ flags }: FoundEtcd): string {
 interface Adopting {
   readonly own: EtcdEndpoint;
   /** The same member after e2d has restarted it, possibly at another address. */
-  readonly anew: EtcdEndpoint;
+  readonly restarted: EtcdEndpoint;
   /** Null if etcd is not running. */
   readonly seen: ClusterObservation | null;
   /** Probes the cluster again. */
@@ -94,7 +94,7 @@ interface Adopting {
 
 async function adopt(
   plan: AdoptionPlan,
-  { own, anew, seen, look, signal }: Adopting,
+  { own, restarted, seen, look, signal }: Adopting,
 ): Promise<void> {
   const { unit, isKept, config } = plan;
   if (isKept) {
@@ -113,6 +113,6 @@ async function adopt(
   await uninterrupted(signal, async (waiting) => {
     await disableSupervisor(plan);
     if (unit !== null) await startService({ ...plan, unit }, waiting);
-    await turn?.giveBack(anew);
+    await turn?.giveBack(restarted);
   });
 }

@@ -43,7 +43,10 @@ export async function findEtcdHere(dataDir: string | null): Promise<FoundEtcd | 
   if (found === null && failed !== undefined) throw failed.reason;
   if (others.length === 0) return found;
   const places = joinWithAnd(running.map((one) => one.dataDir));
-  throw refused(`several run here, on ${places}`, 'Name the one that is meant with --data-dir.');
+  throw refused(
+    `several etcd processes run on this machine, with data in ${places}`,
+    'Choose one with --data-dir.',
+  );
 }
 
 async function runningEtcd(pid: number): Promise<FoundEtcd | null> {
@@ -69,8 +72,9 @@ async function hostPathOf(pid: number, path: string): Promise<string> {
     if (found !== null && found.ino === wanted?.ino && found.dev === wanted.dev) return here;
   }
   throw refused(
-    `it runs in a container, and what it calls ${there} is elsewhere on this machine`,
-    'End that container for good, and name the data dir as this machine has it with --data-dir.',
+    `it runs in a container, and its path ${there} is a different path on the host`,
+    'Stop that container permanently, then pass the host path of its data directory with ' +
+      '--data-dir.',
   );
 }
 
@@ -85,8 +89,8 @@ async function memberDirectoryIn(dataDir: string): Promise<string> {
   if (!isManagers || token === undefined) return dataDir;
   if (others.length === 0) return join(dataDir, 'data', token);
   throw refused(
-    `etcd-manager has the data of ${tokens.length} clusters in ${dataDir}/data`,
-    'Name the folder of the one that it ran last with --data-dir.',
+    `${dataDir}/data holds etcd-manager data for ${tokens.length} clusters`,
+    'Pass the directory of the cluster that ran last with --data-dir.',
   );
 }
 
@@ -99,8 +103,8 @@ async function stoppedEtcd(dataDir: string, problem: unknown): Promise<FoundEtcd
   if (await isLocked(join(dataDir, 'member', 'snap', 'db'))) {
     const why = problem === undefined ? '' : ` (${textOf(problem).replace(/\.$/, '')})`;
     throw refused(
-      `something has the database in ${dataDir} open, and nothing tells how it was started${why}`,
-      'End that etcd for good, with whatever starts it, and run this again.',
+      `a process has the database in ${dataDir} open, and its flags cannot be determined${why}`,
+      'Stop that etcd, disable whatever starts it, and run this command again.',
     );
   }
   const secured = await managersCertificates(dataDir);
@@ -127,8 +131,8 @@ export async function clusterInData(dataDir: string): Promise<OwnCluster> {
     const clientUrls = await readPublishedUrls(dataDir, own.id).catch(() => null);
     return { own: { ...own, clientUrls: clientUrls ?? own.clientUrls }, members };
   }
-  const why = 'problem' in data ? data.problem : `${dataDir} has no data of a member`;
-  throw refused(why, 'Name the data dir of the etcd that is meant with --data-dir.');
+  const why = 'problem' in data ? data.problem : `${dataDir} contains no member data`;
+  throw refused(why, 'Pass the data directory of the etcd to adopt with --data-dir.');
 }
 
 /** Returns the TLS flags for the certificates that etcd-manager issued for this data, if any. */

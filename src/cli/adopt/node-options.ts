@@ -34,8 +34,8 @@ export function nodeOptions(flags: StartedFlags, cluster: OwnCluster): NodeOptio
   const size = sizes.find((one) => one >= members.length);
   if (size === undefined)
     throw refused(
-      `its cluster has ${members.length} members, and e2d runs 7 at most`,
-      'Remove some first: etcdctl member remove.',
+      `its cluster has ${members.length} members, and e2d supports at most 7`,
+      'Remove members first with "etcdctl member remove".',
     );
   const extra = extraFlags(flags);
   const [clientUrl] = flags.get('advertise-client-urls')?.split(',') ?? own.clientUrls;
@@ -112,22 +112,24 @@ function refuseUnsupportedFlags(flags: StartedFlags): void {
   const ownWal = join(dataDir, 'member', 'wal');
   if (wal !== undefined && wal !== ownWal) {
     throw refused(
-      `its write-ahead log is in ${wal}, and e2d looks for it in the data dir only`,
-      `End etcd, move the log to ${ownWal}, or mount its disk there, and start etcd without --wal-dir.`,
+      `its write-ahead log is in ${wal}, and e2d requires it in the data directory`,
+      `Stop etcd, move the log to ${ownWal} or mount its disk there, and start etcd without ` +
+        '--wal-dir.',
     );
   }
   if ([flags.get('auto-tls'), flags.get('peer-auto-tls')].includes('true')) {
     throw refused(
-      'it makes its certificates by itself, by which nobody is told from a stranger',
-      'Give all members certificates of one authority first: see "e2d pki init".',
+      'it uses self-signed certificates (auto-TLS), which do not authenticate anyone',
+      'First give all members certificates from one CA. See "e2d pki init".',
     );
   }
   const sides = [flags.has('cert-file'), flags.has('peer-cert-file')];
   if (sides[0] !== sides[1]) {
-    const [open, secured] = sides[0] ? ['members', 'clients'] : ['clients', 'members'];
+    const [open, secured] = sides[0] ? ['peers', 'clients'] : ['clients', 'peers'];
     throw refused(
-      `it speaks TLS to ${secured} and plain HTTP to ${open}, and e2d has both or neither`,
-      `Restart one member after the other with certificates for ${open}, too.`,
+      `it uses TLS for ${secured} but plain HTTP for ${open}, and e2d requires TLS for both or ` +
+        'neither',
+      `Restart the members one at a time with TLS enabled for ${open} too.`,
     );
   }
 }
@@ -137,8 +139,9 @@ function refuseUnsupportedMembers({ own, members }: OwnCluster): void {
   const hidden = members.find(({ peerUrls }) => peerUrls.every(isLoopbackPeerUrl));
   if (hidden !== undefined) {
     throw refused(
-      `member ${memberName(hidden)} is listed at ${hidden.peerUrls.join()}, where only its own machine finds it`,
-      `List it where the others find it: etcdctl member update ${hidden.id} --peer-urls=...`,
+      `the peer URL of member ${memberName(hidden)}, ${hidden.peerUrls.join()}, is unreachable ` +
+        'from other machines',
+      `Set a reachable peer URL: etcdctl member update ${hidden.id} --peer-urls=...`,
     );
   }
   const alike = members
@@ -147,7 +150,7 @@ function refuseUnsupportedMembers({ own, members }: OwnCluster): void {
   if (alike.length === 1) return;
   throw refused(
     `the members at ${joinWithAnd(alike)} have the same name, "${own.name}"`,
-    'Restart one of them after the other with a --name of its own: its data and its member stay.',
+    'Restart them one at a time, each with a unique --name. Their data and membership are kept.',
   );
 }
 
@@ -155,14 +158,14 @@ function refuseUnsupportedMembers({ own, members }: OwnCluster): void {
 export function refuseSecured({ own }: Pick<OwnCluster, 'own'>): void {
   if (![...own.peerUrls, ...own.clientUrls].some((url) => url.startsWith('https:'))) return;
   throw refused(
-    'its member speaks TLS, and nothing here tells by which certificates',
-    'Name them: --ca-cert, --server-cert, --server-key, --peer-cert and --peer-key.',
+    'it uses TLS, and its certificate files cannot be determined',
+    'Pass --ca-cert, --server-cert, --server-key, --peer-cert and --peer-key.',
   );
 }
 
 /** Returns the error for a refused adoption. `why` is a clause, not a full sentence. */
 export function refused(why: string, remedy: string): E2dError {
-  return new E2dError(`etcd stays with its manager: ${why}.`, {
+  return new E2dError(`Cannot hand over etcd: ${why}.`, {
     code: 'E2D_ADOPT_REFUSED',
     remedy,
   });

@@ -3,8 +3,8 @@ import type { NodeOptions } from './node-options.ts';
 
 /** `restart` is the command that applies a change to the file. */
 const introduction = (restart: string) =>
-  ` The options of this machine's e2d, which "e2d run" and every command read.
- "e2d run --help" shows all there are. After a change: ${restart}`;
+  ` e2d configuration for this machine. "e2d run" and all other commands read it.
+ "e2d run --help" lists all options. To apply a change: ${restart}`;
 
 /** Sets these options in the text of a config file, and keeps its other options and comments. */
 export function withOptions(before: string | null, options: NodeOptions, restart: string): string {

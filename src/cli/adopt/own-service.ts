@@ -31,8 +31,8 @@ export async function refuseHidden({
     const folder = hiddenDirectories.find((one) => place.startsWith(`${one}/`));
     if (folder === undefined) continue;
     throw refused(
-      `it uses ${path}, and the service of e2d sees nothing that is in ${folder}`,
-      'Have etcd use a place in /var/lib or /etc first.',
+      `it uses ${path}, and the e2d service has no access to ${folder}`,
+      "Move it under /var/lib or /etc and update etcd's flags first.",
     );
   }
 }
@@ -63,7 +63,7 @@ export async function isActive(unit: string | null, signal: AbortSignal): Promis
   return ['active', 'activating'].includes(await propertyOf(unit, 'ActiveState', signal));
 }
 
-const ofRoot = `# Without these, root cannot use what belongs to others.
+const rootCapabilities = `# root needs these to access files owned by other users.
 CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_FOWNER
 `;
 
@@ -75,11 +75,11 @@ export function serviceDropIn(
   // A node that has the CA key renews its certificates in place.
   const renewed = tls === null || caKeyFile === null ? [] : [tls.server, tls.peer, tls.client];
   const written = new Set([dataDir, ...renewed.map(({ certFile }) => dirname(certFile))]);
-  return `# Written by "e2d adopt": the data of etcd stays where it was, and its user's.
+  return `# Written by "e2d adopt": etcd's data keeps its location and owner.
 [Service]
 User=${uid}
 Group=${gid}
-${groups.length === 0 ? '' : `SupplementaryGroups=${groups.join(' ')}\n`}${uid === 0 ? ofRoot : ''}# Other services may have theirs in the usual places, as other users.
+${groups.length === 0 ? '' : `SupplementaryGroups=${groups.join(' ')}\n`}${uid === 0 ? rootCapabilities : ''}# Services that run as other users may own the default state directories.
 StateDirectory=
 StateDirectory=e2d.machine.${uid}
 StateDirectoryMode=0700
@@ -127,6 +127,6 @@ export function startCommand(file: string, unit: string | null): string {
 /** Returns the instruction for the operator to apply a change to the config file. */
 export function restartCommand(file: string, unit: string | null): string {
   return unit === null
-    ? `end e2d, and start it again: ${startCommand(file, unit)}`
+    ? `stop e2d, then run "${startCommand(file, unit)}"`
     : `systemctl restart ${basename(unit, '.service')}`;
 }

@@ -70,13 +70,13 @@ export async function planAdoption(
   const { file, before, known, named } = await readSelectedConfigFile(invocation, environment);
   const found = await findEtcdHere(named);
   if (found === null) {
-    throw refused('none runs on this machine', 'Name its data dir with --data-dir.');
+    throw refused('no etcd is running on this machine', 'Pass its data directory with --data-dir.');
   }
   const { dataDir, pid } = found;
   if (known !== null && known !== dataDir) {
     throw refused(
-      `${file} is of the node with the data in ${known}`,
-      'Give this one a file of its own: --cluster-name NAME.',
+      `${file} belongs to another node, whose data is in ${known}`,
+      'Pass --cluster-name NAME to use a separate config file.',
     );
   }
   const unit = await serviceOf(file, signal);
@@ -91,8 +91,8 @@ export async function planAdoption(
   const config = await configIn(file, text, environment);
   if (config.observes) {
     throw refused(
-      `${file} is of an e2d that only observes`,
-      'Take "observe" and "state-dir" out of it first.',
+      `${file} configures observe mode`,
+      'Remove "observe" and "state-dir" from that file first.',
     );
   }
   if (config.tls === null) refuseSecured(cluster);
@@ -228,7 +228,8 @@ async function supervisorOf(
   if (supervisor.kind !== 'other') return supervisor;
   throw refused(
     supervisor.who,
-    `End that for good, so that it never starts etcd again, and run: e2d adopt --data-dir ${dataDir}. For a static pod name its file with --manifest.`,
+    'Disable it permanently so that it cannot restart etcd, then run ' +
+      `"e2d adopt --data-dir ${dataDir}". For a static pod, pass its manifest with --manifest.`,
   );
 }
 

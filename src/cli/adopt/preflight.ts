@@ -35,11 +35,7 @@ export async function checkAdoption(
   return findings.map((finding) =>
     finding.severity === 'warning'
       ? finding
-      : blocker(
-          `etcd stays with its manager: ${finding.cause}`,
-          finding.remedy,
-          'E2D_ADOPT_REFUSED',
-        ),
+      : blocker(`Cannot hand over etcd: ${finding.cause}`, finding.remedy, 'E2D_ADOPT_REFUSED'),
   );
 }
 
@@ -66,8 +62,8 @@ async function checkRestart(
   if (unit === null) {
     return [
       blocker(
-        'it has to be started again for that, and there is no service of e2d to do so.',
-        'Install the service first: see docs/deploy/README.md.',
+        'adoption requires a restart, and no e2d service is installed to start etcd again.',
+        'Install the service first. See docs/deploy/README.md.',
       ),
     ];
   }

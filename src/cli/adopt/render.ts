@@ -10,7 +10,7 @@ import { disabledManifestPath } from './take-over.ts';
 /** Describes the etcd that was found and the adoption steps. `seen` is null if etcd is stopped. */
 export function renderPlan(plan: AdoptionPlan, seen: ClusterObservation | null): string {
   const { config, found, options, file } = plan;
-  const runs = found.pid === null ? 'does not run' : `runs as process ${found.pid}`;
+  const runs = found.pid === null ? 'is not running' : `is running as process ${found.pid}`;
   const set = Object.entries(options).map(
     ([name, value]) => `     ${name}: ${shown(name, [value].flat())}`,
   );
@@ -19,8 +19,8 @@ export function renderPlan(plan: AdoptionPlan, seen: ClusterObservation | null):
     `etcd ${config.name} ${runs}, with its data in ${found.dataDir}${describeSupervisor(plan)}.`,
     seen === null ? unknownFlags(plan) : clusterInWords(seen),
     '',
-    'To have e2d look after it:',
-    `  1. ${file} gets these options:`,
+    'Adoption steps:',
+    `  1. Write these options to ${file}:`,
     ...set,
     ...[first, ...others].map((step, at) => `  ${at + 2}. ${step}`),
     '',
@@ -30,8 +30,11 @@ export function renderPlan(plan: AdoptionPlan, seen: ClusterObservation | null):
 /** A member's data records only its name and addresses, not its other flags. */
 function unknownFlags({ file, options }: AdoptionPlan): string {
   const isPortKnown = options['client-addr'] !== undefined;
-  const port = isPortKnown ? '' : ' Nor does it tell its port for clients: give --client-addr.';
-  return `Its data does not tell its other flags, such as --quota-backend-bytes: those that matter belong in etcd-extra-args of ${file}.${port}`;
+  const port = isPortKnown ? '' : ' Its client port is also unknown. Pass --client-addr.';
+  return (
+    'Its other flags, such as --quota-backend-bytes, cannot be read from its data. Add any ' +
+    `that you need to etcd-extra-args in ${file}.${port}`
+  );
 }
 
 /** Redacts an option's value if it may be secret. The names of etcd flags stay visible. */
@@ -44,9 +47,9 @@ function shown(name: string, values: readonly string[]): string {
 function describeSupervisor({ supervisor }: AdoptionPlan): string {
   switch (supervisor.kind) {
     case 'unit':
-      return `; ${supervisor.name} starts it`;
+      return `. It is managed by ${supervisor.name}`;
     case 'manifest':
-      return `; the kubelet starts it, by ${supervisor.path}`;
+      return `. It is managed by the kubelet through ${supervisor.path}`;
     default:
       return '';
   }
@@ -54,32 +57,35 @@ function describeSupervisor({ supervisor }: AdoptionPlan): string {
 
 function clusterInWords({ members, statuses }: ClusterObservation): string {
   const away = members.filter(({ id }) => !statuses[id]).map(memberName);
-  const told = away.length === 0 ? 'all of them answer' : `${joinWithAnd(away)} is silent`;
+  const told = away.length === 0 ? 'all are reachable' : `${joinWithAnd(away)} cannot be reached`;
   return `Its cluster has ${countOf(members.length, 'member')}, and ${told}.`;
 }
 
 function stepsOf(plan: AdoptionPlan): readonly string[] {
   const { waiting } = plan;
-  const first = waiting === null ? [] : [`${waiting}, which waits to start it, is disabled`];
+  const first =
+    waiting === null ? [] : [`Disable ${waiting}, which would otherwise start this etcd`];
   return [...first, ...mainStepsOf(plan)];
 }
 
 function mainStepsOf(plan: AdoptionPlan): readonly string[] {
   const { supervisor, isKept, found, unit, file } = plan;
   const start = startCommand(file, unit);
-  const isStarted = unit === null ? `you start e2d: ${start}` : `${unit} is enabled and started`;
-  if (isKept) return [`${isStarted}; etcd goes on as it runs`];
-  const away = found.pid === null ? '' : ', and is away until e2d has started it again';
+  const isStarted =
+    unit === null ? `Start e2d yourself with "${start}"` : `Enable and start ${unit}`;
+  if (isKept) return [`${isStarted}. etcd keeps running without a restart`];
+  const away = found.pid === null ? '' : ' until e2d starts it again';
   switch (supervisor.kind) {
     case 'unit':
-      return [`${supervisor.name} is disabled and stopped: etcd ends with it${away}`, isStarted];
+      return [`Disable and stop ${supervisor.name}. This stops etcd${away}`, isStarted];
     case 'manifest':
       return [
-        `${supervisor.path} becomes ${disabledManifestPath(supervisor.path)}: the kubelet ends etcd${away}`,
+        `Move ${supervisor.path} to ${disabledManifestPath(supervisor.path)}. The kubelet then ` +
+          `stops etcd${away}`,
         isStarted,
       ];
     default:
-      return found.pid === null ? [isStarted] : [`etcd is ended${away}`, isStarted];
+      return found.pid === null ? [isStarted] : [`Stop etcd${away}`, isStarted];
   }
 }
 
@@ -87,14 +93,15 @@ function mainStepsOf(plan: AdoptionPlan): readonly string[] {
 export function renderDone(plan: AdoptionPlan, seen: ClusterObservation | null): string {
   const { config, unit, file } = plan;
   if (unit === null) {
-    const flags = `If its etcd had other flags that matter, set them as etcd-extra-args in ${file} first. `;
+    const flags = `If this etcd needs other flags, first add them to etcd-extra-args in ${file}. `;
     const first = plan.found.pid === null ? flags : '';
-    return `All is ready. ${first}Start e2d now: ${startCommand(file, unit)}\n`;
+    return `Ready. ${first}Start e2d now: ${startCommand(file, unit)}\n`;
   }
   const others = (seen?.members ?? []).map(memberName).filter((name) => name !== config.name);
   const next =
     others.length === 0
       ? ''
-      : ` Go on with the others, one after the other, until "e2d status" misses none: ${others.join(', ')}.`;
-  return `e2d looks after ${config.name} now.${next}\n`;
+      : ' Adopt the other members one at a time, until "e2d status" shows e2d on all of them: ' +
+        `${others.join(', ')}.`;
+  return `e2d now manages ${config.name}.${next}\n`;
 }

@@ -41,7 +41,10 @@ export async function findSupervisor(
     return { kind: 'other', who: `it runs in a container (${container})` };
   if (parent === firstPid) return { kind: 'nobody' };
   const [program = '?'] = (await readCommandLine(parent)) ?? [];
-  return { kind: 'other', who: `process ${parent} (${program}) has started it, and may again` };
+  return {
+    kind: 'other',
+    who: `it was started by process ${parent} (${program}), which may restart it`,
+  };
 }
 
 /** Finds the static pod manifest that mentions this data directory. */
@@ -100,8 +103,9 @@ export async function refuseDependents(unit: string, signal: AbortSignal): Promi
   const others = [...new Set(units)].filter((name) => name !== '' && !name.endsWith('.target'));
   if (others.length === 0) return;
   throw refused(
-    `${joinWithAnd(others)} would end with ${unit}, or start it again`,
-    `Take it out of their Requires=, Wants= and the like first: systemctl edit --full ${others[0]}`,
+    `${joinWithAnd(others)} would stop together with ${unit}, or restart it`,
+    'First remove it from their dependencies (Requires=, Wants= and similar): systemctl edit ' +
+      `--full ${others[0]}`,
   );
 }
 

@@ -58,13 +58,13 @@ export function refuseWithoutMargin(
   if (refusal !== null) {
     throw refused(
       `${refusal.sentence} (${refusal.rule})`,
-      'Run this again once all members are well.',
+      'Run this command again when all members are healthy.',
     );
   }
   if (voters === 1 || quorumMargin(voters, voters) > 0) return;
   throw refused(
-    `without ${name} nobody could write, as its cluster has ${voters} voters (S14)`,
-    'Add a third member first: "etcdctl member add" with --learner.',
+    `its cluster has ${voters} voters, and would lose quorum while ${name} restarts (S14)`,
+    'Add a third member first: run "etcdctl member add" with --learner.',
   );
 }
 
@@ -84,7 +84,10 @@ export async function handOverProcess(
   const identity = pid === null ? null : await identifyProcess(pid);
   const exe = await readProcessLink(pid ?? 0, 'exe');
   if (identity === null || exe === null) {
-    throw refused('it has ended meanwhile', 'Start it again as before, and run this anew.');
+    throw refused(
+      'it exited during the adoption',
+      'Start it as before, and run this command again.',
+    );
   }
   const { stateDir, dataDir } = config;
   await ensureDataDir(stateDir);
@@ -147,8 +150,9 @@ function refuseUnusableLock(lock: MembershipLock): void {
   const { sentence, rule, command } = refusal;
   const remedy =
     command === undefined
-      ? 'Make room in it first: "etcdctl compact", "etcdctl defrag", "etcdctl alarm disarm".'
-      : `Run this again after "${command}".`;
+      ? 'Free space in etcd first: run "etcdctl compact", "etcdctl defrag" and ' +
+        '"etcdctl alarm disarm".'
+      : `Run "${command}", then run this command again.`;
   throw refused(`${sentence} (${rule})`, remedy);
 }
 
@@ -169,7 +173,10 @@ async function takeLock(
     const { node, change } = attempt.holder;
     if (node === name) return null;
     if (systemClock.nowMs() > untilMs) {
-      throw refused(`${node} is at work on the cluster (${change}; S14)`, 'Run this again later.');
+      throw refused(
+        `${node} holds the restart lock (${change}; S14)`,
+        'Run this command again later.',
+      );
     }
     await pause(1_000, systemClock, signal);
   }
@@ -235,8 +242,8 @@ export function disabledManifestPath(path: string): string {
 function comesBack(dataDir: string, cause?: unknown): E2dError {
   const why = cause === undefined ? '' : ` (${textOf(cause)})`;
   return unfinished(
-    `An etcd still runs on ${dataDir}: it does not end, or something starts it again${why}.`,
-    'End whatever starts it for good, and run this again.',
+    `etcd is still running on ${dataDir}: it did not stop, or something restarted it${why}.`,
+    'Disable whatever starts it, and run this command again.',
     cause,
   );
 }
@@ -260,14 +267,15 @@ export async function startService(
     const hasFailed = (await propertyOf(unit, 'ActiveState', never)) === 'failed';
     if (hasFailed || systemClock.nowMs() > untilMs) {
       throw unfinished(
-        `e2d ${hasFailed ? 'does not run' : 'was started, and its etcd does not serve yet'}.`,
-        `See "journalctl -u ${unit}"; "${startCommand(file, unit)}" starts it anew.`,
+        `e2d ${hasFailed ? 'failed to start' : 'started, but its etcd is not serving yet'}.`,
+        `Run "journalctl -u ${unit}" for the cause. To start e2d again, run ` +
+          `"${startCommand(file, unit)}".`,
       );
     }
     await pause(500, systemClock, signal).catch((cause) => {
       throw unfinished(
-        'e2d was started, and goes on without you.',
-        '"e2d status" shows how it is.',
+        'Stopped waiting. e2d was started and continues in the background.',
+        'Run "e2d status" to check on it.',
         cause,
       );
     });

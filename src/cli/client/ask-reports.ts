@@ -203,12 +203,9 @@ function isTooOld(error: unknown): boolean {
 }
 
 export function versionMismatchError(node: NodeAddress, cause?: unknown): E2dError {
-  return new E2dError(
-    `The e2d of ${placeOf(node)} reports in a form that this e2d does not know.`,
-    {
-      code: 'E2D_CONTROL_MISMATCH',
-      remedy: 'Use the version of e2d that runs there: its log says which.',
-      cause,
-    },
-  );
+  return new E2dError(`Cannot parse the response from e2d at ${placeOf(node)}.`, {
+    code: 'E2D_CONTROL_MISMATCH',
+    remedy: 'Use the same e2d version as that node. Its log shows the version.',
+    cause,
+  });
 }

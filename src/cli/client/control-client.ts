@@ -51,13 +51,13 @@ export async function askNode(
   const place = placeOf(node);
   const { order } = request;
   const sent = order === undefined ? request : { ...request, order: orderToSend(order) };
-  const line = typeof node === 'string' ? await askLocalStatus(node) : await askThere(node);
+  const line = typeof node === 'string' ? await askLocal(node) : await askRemote(node);
   const answer = parse(line, place);
   if ('error' in answer) throw refused(answer.error);
   if ('result' in answer) return answer.result;
   throw notUnderstood(place);
 
-  async function askLocalStatus(path: string): Promise<string> {
+  async function askLocal(path: string): Promise<string> {
     const { token } = await examineSocket(path).catch(async (problem) => {
       if (problem instanceof E2dError) throw problem;
       throw (
@@ -71,7 +71,7 @@ export async function askNode(
     return exchange({ place, opened, ready: 'connect', fault: unreachable }, said, options);
   }
 
-  function askThere(remote: RemoteNode): Promise<string> {
+  function askRemote(remote: RemoteNode): Promise<string> {
     const opened = () => connectTo(remote);
     return exchange(
       { place, opened, ready: 'secureConnect', fault: remoteConnectionError },
@@ -101,13 +101,13 @@ function exchange(
     let size = 0;
     const settle = (act: () => void) => {
       clearTimeout(timer);
-      signal?.removeEventListener('abort', giveUp);
+      signal?.removeEventListener('abort', abort);
       socket.destroy();
       act();
     };
     const fail = (error: unknown) => settle(() => reject(error));
-    const giveUp = () => fail(signal?.reason);
-    signal?.addEventListener('abort', giveUp, { once: true });
+    const abort = () => fail(signal?.reason);
+    signal?.addEventListener('abort', abort, { once: true });
     const timer = setTimeout(() => fail(noAnswer(place, timeoutMs)), timeoutMs);
     socket.on(ready, () => socket.write(`${JSON.stringify(request)}\n`));
     socket.on('error', (error) => fail(fault(place, error)));
@@ -144,11 +144,11 @@ async function lacksDisk(
   const { findMissingStateDisk } = await import('../../disk/missing-disk.ts');
   const missing = await findMissingStateDisk(dirname(socketPath), process.env).catch(() => null);
   if (missing === null) return null;
-  return new E2dError(`This node does not run before a disk is there: ${missing.problem}.`, {
+  return new E2dError(`This node cannot run because a disk is missing: ${missing.problem}.`, {
     code: 'E2D_NOT_RUNNING',
     remedy:
-      `To let it run: ${missing.remedy}. An e2d that was started waits for the disk, and goes on ` +
-      'by itself.',
+      `To fix this: ${missing.remedy}. If e2d was already started, it continues automatically ` +
+      'once the disk is available.',
     cause,
   });
 }
@@ -165,14 +165,16 @@ async function hasEnded(
   const { at, problem } = end;
   const since = `${formatAge(systemClock.wallTime().getTime() - at.getTime())} ago`;
   const ended =
-    problem === null ? `it was told to stop, ${since}.` : `it ended ${since}. ${problem.sentence}`;
-  const first = problem === null ? '' : `${problem.remedy ?? 'Its log says more.'} `;
-  return new E2dError(`No e2d runs with this state dir: ${ended}`, {
+    problem === null
+      ? `it was stopped on request ${since}.`
+      : `it exited ${since}. ${problem.sentence}`;
+  const first = problem === null ? '' : `${problem.remedy ?? 'See its log for details.'} `;
+  return new E2dError(`e2d is not running with this state directory: ${ended}`, {
     code: 'E2D_NOT_RUNNING',
     // A start that fails on its configuration has no state directory to record the failure in.
     remedy:
-      `${first}Start it again with ${howToStart}. If somebody has tried since, the log of e2d ` +
-      'says why that failed.',
+      `${first}Start it again with ${howToStart}. If a later start failed, the e2d log ` +
+      'shows why.',
     cause,
   });
 }
@@ -180,58 +182,64 @@ async function hasEnded(
 function unreachable(socketPath: string, cause: NodeJS.ErrnoException): E2dError {
   switch (cause.code) {
     case 'ENOENT':
-      return new E2dError(`No e2d runs with this state dir: there is no socket ${socketPath}.`, {
-        code: 'E2D_NOT_RUNNING',
-        remedy:
-          `Start it with ${howToStart}; or give the --config or --data-dir that it was started ` +
-          'with. If it runs, its log says what it still waits for.',
-        cause,
-      });
+      return new E2dError(
+        `e2d is not running with this state directory: the control socket ${socketPath} does ` +
+          'not exist.',
+        {
+          code: 'E2D_NOT_RUNNING',
+          remedy:
+            `Start it with ${howToStart}. If it is already running, pass the --config or ` +
+            '--data-dir that it uses, or check its log for what it is waiting for.',
+          cause,
+        },
+      );
     case 'ECONNREFUSED':
-      return new E2dError(`The e2d that made ${socketPath} is no longer running.`, {
+      return new E2dError(`The e2d that created ${socketPath} is no longer running.`, {
         code: 'E2D_NOT_RUNNING',
         remedy:
-          `Start it again with ${howToStart}; etcd may well be running without it. If a new one ` +
-          'was started and says nothing here, its log says what it waits for, such as a full disk.',
+          `Start it again with ${howToStart}. etcd may still be running. If you already ` +
+          'restarted e2d, check its log for a blocker such as a full disk.',
         cause,
       });
     case 'EACCES':
     case 'EPERM':
-      return new E2dError(`You may not talk to the e2d behind ${socketPath}.`, {
+      return new E2dError(`Permission denied on the control socket ${socketPath}.`, {
         code: 'E2D_CONTROL_DENIED',
-        remedy: 'Ask as the user that e2d runs as, or as root.',
+        remedy: 'Run this command as root or as the user that runs e2d.',
         cause,
       });
     default:
-      return new E2dError(`The socket ${socketPath} cannot be used (${textOf(cause)}).`, {
+      return new E2dError(`Cannot use the control socket ${socketPath}: ${textOf(cause)}.`, {
         code: 'E2D_CONTROL_FAILED',
-        remedy: 'Look at the log of e2d.',
+        remedy: 'Check the e2d log.',
         cause,
       });
   }
 }
 
 function noAnswer(socketPath: string, timeoutMs: number): E2dError {
-  return new E2dError(`e2d did not answer at ${socketPath} within ${timeoutMs / 1000} s.`, {
+  return new E2dError(`e2d at ${socketPath} did not respond within ${timeoutMs / 1000} s.`, {
     code: 'E2D_CONTROL_TIMEOUT',
-    remedy: 'It may be busy or stopped (SIGSTOP): look at its log and try again.',
+    remedy: 'It may be busy or suspended (SIGSTOP). Check its log and try again.',
   });
 }
 
 function hungUp(socketPath: string): E2dError {
-  return new E2dError(`e2d closed ${socketPath} before it had answered.`, {
+  return new E2dError(`e2d closed the connection at ${socketPath} without responding.`, {
     code: 'E2D_CONTROL_FAILED',
-    remedy: 'It may just be stopping: try again, and look at its log.',
+    remedy: 'It may be shutting down. Check its log and try again.',
   });
 }
 
 function notUnderstood(place: string, cause?: unknown): E2dError {
   const isHere = isAbsolute(place);
-  return new E2dError(`What answered at ${place} does not speak as this e2d does.`, {
+  return new E2dError(`Cannot parse the response from ${place}.`, {
     code: 'E2D_CONTROL_MISMATCH',
     remedy: isHere
-      ? 'Use the version of e2d that runs there: its log says which.'
-      : `Give --endpoint the port of e2d's --control-addr (${defaultControlPort} unless another was chosen), not one of etcd's; if it is, use the version of e2d that runs there.`,
+      ? 'Use the same e2d version as the running node. Its log shows the version.'
+      : 'Check that --endpoint uses the port of --control-addr (default ' +
+        `${defaultControlPort}), not an etcd port. If it does, use the same e2d version as ` +
+        'that node.',
     cause,
   });
 }
@@ -239,19 +247,19 @@ function notUnderstood(place: string, cause?: unknown): E2dError {
 function refused(error: unknown): E2dError {
   const said = typeof error === 'object' && error !== null ? error : {};
   const message =
-    'message' in said && typeof said.message === 'string' ? said.message : 'no reason';
+    'message' in said && typeof said.message === 'string' ? said.message : 'no reason given';
   const remedy = 'remedy' in said && typeof said.remedy === 'string' ? said.remedy : undefined;
   const why = remedy === undefined ? {} : { remedy };
   const code = 'code' in said ? said.code : null;
   if (code === 'E2D_NOT_READY') return new E2dError(message, { code, ...why });
-  const sentence = `e2d refused: ${message}`;
+  const sentence = `e2d refused the request: ${message}`;
   return code === 'E2D_CONTROL_DENIED'
     ? new E2dError(sentence, { code: 'E2D_CONTROL_DENIED', ...why })
     : new E2dError(sentence, { code: 'E2D_CONTROL_REFUSED', ...why });
 }
 
 /** Codes of transient errors: e2d is waiting, restarting or busy. */
-const passing: ReadonlySet<string> = new Set([
+const transientCodes: ReadonlySet<string> = new Set([
   'E2D_NOT_READY',
   'E2D_NOT_RUNNING',
   'E2D_CONTROL_FAILED',
@@ -260,5 +268,5 @@ const passing: ReadonlySet<string> = new Set([
 
 /** Checks whether a request may succeed later. Retrying does not help with other errors. */
 export function mayAnswerLater(problem: unknown): problem is E2dError {
-  return problem instanceof E2dError && passing.has(problem.code);
+  return problem instanceof E2dError && transientCodes.has(problem.code);
 }

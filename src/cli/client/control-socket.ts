@@ -15,17 +15,21 @@ export async function examineSocket(path: string): Promise<{ readonly token: str
   const trusted = [ownUid, 0];
   // Root may manage an e2d that runs as the user who owns the directory.
   if (ownUid === 0) trusted.push(around.uid);
-  if (!trusted.includes(around.uid)) throw untrusted(`${folder} belongs to user ${around.uid}`);
-  if ((around.mode & 0o022) !== 0) throw untrusted(`others may write to ${folder}`);
-  if (!trusted.includes(socket.uid)) throw untrusted(`${path} belongs to user ${socket.uid}`);
+  if (!trusted.includes(around.uid)) throw untrusted(`${folder} is owned by user ${around.uid}`);
+  if ((around.mode & 0o022) !== 0) throw untrusted(`${folder} is writable by other users`);
+  if (!trusted.includes(socket.uid)) throw untrusted(`${path} is owned by user ${socket.uid}`);
   const token = await readFile(join(folder, 'control.token'), 'utf8').catch(nullIfMissing);
   return { token: token === null ? null : token.trim() };
 }
 
 function untrusted(why: string): E2dError {
-  return new E2dError(`The control socket may be another user's: ${why}. Nothing was said to it.`, {
-    code: 'E2D_CONTROL_UNTRUSTED',
-    remedy:
-      'Ask as the user that e2d runs as, or as root; that user alone may write to its state dir.',
-  });
+  return new E2dError(
+    `The control socket may belong to another user: ${why}. No request was sent.`,
+    {
+      code: 'E2D_CONTROL_UNTRUSTED',
+      remedy:
+        'Run this command as root or as the user that runs e2d. The state directory must be ' +
+        'writable only by that user.',
+    },
+  );
 }

@@ -15,14 +15,11 @@ export function connectTo({ host, port, ca, certificate, key }: RemoteNode): TLS
     new X509Certificate(ca);
     return connect({ host, port, ...shown, ...(isIP(host) === 0 ? { servername: host } : {}) });
   } catch (cause) {
-    throw new E2dError(
-      `--ca-cert, --client-cert and --client-key cannot be used together: ${textOf(cause)}.`,
-      {
-        code: 'E2D_TLS_FILE',
-        remedy: 'Name PEM files: a certificate of the authority, one to show, and its own key.',
-        cause,
-      },
-    );
+    throw new E2dError(`Cannot load --ca-cert, --client-cert and --client-key: ${textOf(cause)}.`, {
+      code: 'E2D_TLS_FILE',
+      remedy: 'Pass PEM files: the CA certificate, a client certificate and its matching key.',
+      cause,
+    });
   }
 }
 
@@ -30,30 +27,32 @@ export function connectTo({ host, port, ca, certificate, key }: RemoteNode): TLS
 export function remoteConnectionError(place: string, cause: NodeJS.ErrnoException): E2dError {
   const { code = '' } = cause;
   if (code === 'ECONNREFUSED') {
-    return new E2dError(`Nothing answers at ${place}.`, {
+    return new E2dError(`Connection refused at ${place}.`, {
       code: 'E2D_NOT_RUNNING',
-      remedy: 'Check the address, and that e2d runs there with --control-addr.',
+      remedy: 'Check the address, and that e2d is running there with --control-addr.',
       cause,
     });
   }
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER') {
-    return new E2dError(`What answers at ${place} does not speak TLS.`, {
+    return new E2dError(`The server at ${place} does not use TLS.`, {
       code: 'E2D_CONTROL_FAILED',
-      remedy: 'Check that --endpoint names the port of --control-addr, and not one of etcd.',
+      remedy: 'Check that --endpoint uses the port of --control-addr, not an etcd port.',
       cause,
     });
   }
   if (/CERT|SIGNATURE|ISSUER|ALTNAME|SELF_SIGNED/.test(code) && !code.startsWith('ERR_SSL_')) {
-    return new E2dError(`What answers at ${place} is not trusted: ${textOf(cause)}.`, {
-      code: 'E2D_CONTROL_UNTRUSTED',
-      remedy:
-        'Check --ca-cert, and that --endpoint is a name or address in the server certificate.',
-      cause,
-    });
+    return new E2dError(
+      `The certificate of the server at ${place} is not trusted: ${textOf(cause)}.`,
+      {
+        code: 'E2D_CONTROL_UNTRUSTED',
+        remedy: 'Check --ca-cert, and that the server certificate includes the host in --endpoint.',
+        cause,
+      },
+    );
   }
-  return new E2dError(`The node at ${place} cannot be asked: ${textOf(cause)}.`, {
+  return new E2dError(`Cannot query the node at ${place}: ${textOf(cause)}.`, {
     code: 'E2D_CONTROL_FAILED',
-    remedy: 'Check the address and the network, and look at the log of e2d there.',
+    remedy: 'Check the address, the network and the e2d log on that node.',
     cause,
   });
 }

@@ -68,7 +68,7 @@ async function defragmentSelected(
   const databases = await measureDatabases(cluster, session.signal);
   if (!isJson) tell([...databaseLines(databases), ...(await liveDataLines(reached))]);
   const meant = await selectDatabases(databases, invocation.args, reached);
-  if (meant.length === 0) tell(['None has much to give back: nothing is done.']);
+  if (meant.length === 0) tell(['No member has much space to reclaim. Nothing to do.']);
   const deps = depsOf(reached, session);
   const findings = meant.length === 0 ? [] : await preflightDefragmentation(meant, deps);
   const isLast =
@@ -93,7 +93,7 @@ function databaseLines(databases: readonly MemberDatabase[]): readonly string[] 
     ...[sizeBytes, inUseBytes, Math.max(0, sizeBytes - inUseBytes)].map(formatSize),
     formatDuration(expectedMs),
   ]);
-  return table(['MEMBER', 'DATABASE', 'IN USE', 'GIVES BACK', 'STALLS FOR'], rows);
+  return table(['MEMBER', 'DATABASE', 'IN USE', 'RECLAIMABLE', 'EST. STALL'], rows);
 }
 
 /** If live data takes up most of the quota, defragmentation helps only briefly. */
@@ -104,7 +104,8 @@ async function liveDataLines({ etcd, bounds }: Reached): Promise<readonly string
   const prefixes = await largestPrefixes(etcd, walk).catch(() => []);
   const [inUse, quota] = [room.inUseBytes, room.quotaBytes].map(formatSize);
   return [
-    `${inUse} of live data take up most of the quota of ${quota}${describeLargestPrefixes(prefixes)}: only keys that are deleted, or a larger quota, help for long.`,
+    `Live data uses ${inUse} of the ${quota} quota${describeLargestPrefixes(prefixes)}. ` +
+      'Defragmentation will not help for long: delete keys or raise the quota.',
   ];
 }
 
@@ -119,9 +120,9 @@ async function selectDatabases(
   const meant = names.map((name) => selectMember(name, members, known));
   const silent = meant.find(({ id }) => !databases.some(({ memberId }) => memberId === id));
   if (silent !== undefined) {
-    throw new E2dError(`${memberName(silent)} does not answer, or does not vote yet.`, {
+    throw new E2dError(`${memberName(silent)} is unreachable, or is still a learner.`, {
       code: 'E2D_DEFRAG_HELD_UP',
-      remedy: 'Nothing was done. See "e2d status" for what that member waits for.',
+      remedy: 'Nothing was changed. Run "e2d status" to check that member.',
     });
   }
   return databases.filter(({ memberId }) => meant.some(({ id }) => id === memberId));
@@ -131,8 +132,9 @@ function costInWords(meant: readonly MemberDatabase[]): string {
   const longest = formatDuration(longestOf(meant));
   const [only] = meant;
   return meant.length === 1
-    ? `${only?.name} will serve nobody for about ${longest}.`
-    : `${meant.length} members, one after the other, will each serve nobody for up to about ${longest}.`;
+    ? `${only?.name} will not serve requests for about ${longest}.`
+    : `${meant.length} members will stop serving requests, one at a time, for up to about ` +
+        `${longest} each.`;
 }
 
 function longestOf(databases: readonly MemberDatabase[]): number {
@@ -169,10 +171,11 @@ function carryOut(
     // Stay near the stall that the operator confirmed, although clients keep writing.
     maxStallMs: 2 * longestOf(meant),
     onBegin: ({ name, expectedMs }) =>
-      tell([`${name} is at work, for about ${formatDuration(expectedMs)}.`]),
+      tell([`Defragmenting ${name} (about ${formatDuration(expectedMs)}).`]),
     onDone: ({ name, sizeBytes, laterBytes, stallMs }) =>
       tell([
-        `${name} took ${formatDuration(stallMs)}: ${formatSize(sizeBytes)} are ${formatSize(laterBytes)} now.`,
+        `Defragmented ${name} in ${formatDuration(stallMs)}: from ${formatSize(sizeBytes)} to ` +
+          `${formatSize(laterBytes)}.`,
       ]),
   });
 }
@@ -180,8 +183,11 @@ function carryOut(
 function heldUp(obstacle: NonNullable<DefragmentationOutcome['obstacle']>): E2dError {
   const command = obstacle.kind === 'refused' ? obstacle.refusal.command : undefined;
   const first = command?.startsWith('e2d ') ? `First run: ${command}` : command;
-  return new E2dError(`It does not go on: ${describeDefragBlocker(obstacle)}.`, {
+  return new E2dError(`Defragmentation stopped: ${describeDefragBlocker(obstacle)}.`, {
     code: 'E2D_DEFRAG_HELD_UP',
-    remedy: first ?? 'Look at "e2d status", and run it again: members that are done are left out.',
+    remedy:
+      first ??
+      'Check "e2d status", then run this command again. Without member names, it skips those ' +
+        'already defragmented.',
   });
 }

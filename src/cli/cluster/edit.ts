@@ -56,8 +56,8 @@ export async function run(invocation: Invocation): Promise<number> {
   );
 }
 
-const head = `# What the cluster is to be. What you change here is shown as steps before anything is done.
-# "size" is the number of members: 1, 3, 5 or 7. "etcd" has flags for every member, without dashes.
+const head = `# The cluster spec. e2d shows a plan before it applies your changes.
+# "size" is the number of members: 1, 3, 5 or 7. "etcd" holds flags for all members, without "--".
 `;
 
 /** An editor named by the user may work without a terminal, but `vi` would hang. */
@@ -65,9 +65,9 @@ function editorIn(env: Readonly<Record<string, string | undefined>>): string {
   const named = env['VISUAL'] || env['EDITOR'];
   if (named) return named;
   if (process.stdin.isTTY && process.stdout.isTTY) return 'vi';
-  throw new E2dError('There is no terminal to edit on, so nothing was done.', {
+  throw new E2dError('Cannot open an editor without a terminal. Nothing was changed.', {
     code: 'E2D_NOT_CONFIRMED',
-    remedy: 'Use "e2d cluster set", or name an editor that needs none in the variable EDITOR.',
+    remedy: 'Use "e2d cluster set", or set EDITOR to a command that needs no terminal.',
   });
 }
 
@@ -91,9 +91,9 @@ async function openEditor(path: string, editor: string): Promise<void> {
     child.once('exit', done);
   });
   if (code === 0) return;
-  throw new E2dError(`The editor (${editor}) ended with ${code}, so nothing was done.`, {
+  throw new E2dError(`The editor (${editor}) exited with code ${code}. Nothing was changed.`, {
     code: 'E2D_NOT_CONFIRMED',
-    remedy: 'Name another one in the variable EDITOR, or use "e2d cluster set".',
+    remedy: 'Set EDITOR to another editor, or use "e2d cluster set".',
   });
 }
 
@@ -104,10 +104,10 @@ function parseDocument(text: string): Wanted {
     return { size, etcd: Object.fromEntries(flags) };
   } catch (cause) {
     const first = cause instanceof z.ZodError ? cause.issues[0] : undefined;
-    const why = first ? `${first.path.join('.') || 'it'}: ${first.message}` : textOf(cause);
-    throw new E2dError(`That does not say what the cluster is to be (${why}); nothing was done.`, {
+    const why = first ? `${first.path.join('.') || 'document'}: ${first.message}` : textOf(cause);
+    throw new E2dError(`The edited cluster spec is invalid (${why}). Nothing was changed.`, {
       code: 'E2D_NOT_CONFIRMED',
-      remedy: 'Call the command again.',
+      remedy: 'Run the command again.',
       cause,
     });
   }

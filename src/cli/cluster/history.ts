@@ -14,7 +14,7 @@ export async function run(invocation: Invocation): Promise<number> {
       const { orders } = await readOrders(etcd, bounds);
       const lines =
         orders.length === 0
-          ? ['Nobody has ordered anything.']
+          ? ['No changes have been requested.']
           : orders.toReversed().map((order) => orderInWords(order, failedOn));
       const text = isOn('json', invocation)
         ? JSON.stringify(orders, null, 2)

@@ -15,8 +15,8 @@ export function selectMember(
   const names = members.map(memberName).toSorted().join(', ');
   throw new E2dError(
     name === undefined
-      ? 'The node here is no member of the cluster.'
+      ? 'This node is not a member of the cluster.'
       : `The cluster has no member ${JSON.stringify(name)}.`,
-    { code: 'E2D_UNKNOWN_MEMBER', remedy: `Name one of them: ${names}.` },
+    { code: 'E2D_UNKNOWN_MEMBER', remedy: `Choose one of: ${names}.` },
   );
 }

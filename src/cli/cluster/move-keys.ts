@@ -26,19 +26,24 @@ export async function moveKeys(
   const { report } = reached.known;
   const { lineage = null, restarts } = report?.cluster ?? {};
   if (report === null || lineage === null) {
-    throw versionRefused(`${why}, and no e2d answers that could copy the keys`);
+    throw versionRefused(`${why}, and copying the keys requires a reachable e2d`);
   }
   if (report.snapshots === null) {
     throw versionRefused(
-      `${why}, and to copy the keys takes a store that all nodes share (--snapshot-backup-url)`,
+      `${why}, and copying the keys requires a backup store that all nodes share ` +
+        '(--snapshot-backup-url)',
     );
   }
-  if (restarts !== undefined) throw versionRefused('the order before is still carried out');
+  if (restarts !== undefined) throw versionRefused('the previous request is still in progress');
   const told = [
-    `${why[0]?.toUpperCase()}${why.slice(1)}. Instead, all keys are copied into a new cluster of etcd ${to}, on the same nodes.`,
-    'What is lost: the history of the keys, so that whoever watches them has to begin anew; and roles and users.',
-    'What stays: every key with its value and its lease. Revisions go on above those of now.',
-    `Every node gets etcd ${to} first. Clients are shut out after that: for seconds, or minutes where there are gigabytes. Until all nodes have the copy ready, a failure leaves the cluster as it is, with etcd ${from}; after that only another such copy leads back.`,
+    `${why[0]?.toUpperCase()}${why.slice(1)}. Instead, all keys will be copied into a new etcd ` +
+      `${to} cluster on the same nodes.`,
+    'Will be lost: users, roles and the history of all keys. Clients must restart their watches.',
+    'Will be kept: every key with its value and lease. New revisions will be higher than the ' +
+      'current one.',
+    `Every node gets etcd ${to} first. Writes are then blocked for seconds, or for minutes ` +
+      'with gigabytes of data. If anything fails before the copy is ready on all nodes, the ' +
+      `cluster stays unchanged on etcd ${from}. After that, going back requires another copy.`,
   ];
   const { terminal } = invocation;
   terminal.out(`${told.map(harmless).join('\n')}\n`);
@@ -50,7 +55,7 @@ export async function moveKeys(
   const findings = [...(await checkNode(launches, reached, terminal)), ...checkHazards(to)];
   enforcePreflight(findings, terminal.err);
   if (isOn('dry-run', invocation)) return;
-  const sentence = `This gives up the history of lineage ${lineage}.`;
+  const sentence = `This discards the key history of lineage ${lineage}.`;
   await confirmLineage(lineage, invocation, session, sentence);
   await carryOut({ order, leftBehind: null }, invocation, session);
 }

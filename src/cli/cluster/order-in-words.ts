@@ -12,10 +12,10 @@ export function orderInWords(
   const end = {
     'under way': hasFailed
       ? `; failed on ${failedOn.join(', ')}, and is still requested`
-      : '; under way',
-    reached: `; reached ${endedAt}`,
-    forgotten: '; forgotten when the cluster was restored',
-    replaced: `; called off, or replaced by another order, ${endedAt}`,
+      : '; in progress',
+    reached: `; completed ${endedAt}`,
+    forgotten: '; discarded when the cluster was restored',
+    replaced: `; cancelled or replaced ${endedAt}`,
   };
   return `${at}  ${by}: ${what}${outcome === undefined ? '' : end[outcome]}`;
 }
@@ -27,5 +27,5 @@ export function describeActiveRequests(
 ): readonly string[] {
   return orders
     .filter((one) => one.outcome === 'under way' && one.about === about)
-    .map(({ by, at, what }) => `Under way is what ${by} ordered at ${at}: ${what}.`);
+    .map(({ by, at, what }) => `In progress: ${what} (requested by ${by} at ${at}).`);
 }

@@ -36,12 +36,7 @@ export interface Change extends Pick<SettingsOrder, 'what' | 'changed' | 'since'
  * sends the request, and waits if `--wait` is given.
  */
 export async function requestSettingsChange(
-  {
-    told = [],
-    awaited = {},
-    question = 'Every etcd of the cluster is to restart.',
-    ...change
-  }: Change,
+  { told = [], awaited = {}, question = 'etcd will restart on every member.', ...change }: Change,
   invocation: Invocation,
   session: Session,
   reached: Reached,
@@ -53,7 +48,7 @@ export async function requestSettingsChange(
   const changed = await retryOnFailedMembers(change.changed, last, reached);
   const wanted = changed(last, (record.edition ?? 0) + 1);
   if (JSON.stringify(wanted) === JSON.stringify(last)) {
-    terminal.out('That is what was ordered last: nothing changes.\n');
+    terminal.out('These are already the desired settings. Nothing was changed.\n');
     if (isOn('wait', invocation))
       await untilRestarted({ ...awaited, edition: record.edition ?? 0 }, known, {
         bounds,
@@ -67,7 +62,7 @@ export async function requestSettingsChange(
   const isOnItsWay = change.since === undefined && version !== record.settings?.version;
   const before = [
     ...describeActiveRequests(orders, 'settings'),
-    ...(isOnItsWay ? [`The way to etcd ${version} goes on with this.`] : []),
+    ...(isOnItsWay ? [`The change to etcd ${version} continues as part of this request.`] : []),
   ];
   terminal.out(`${[...before, ...told, ...steps].map(harmless).join('\n')}\n`);
   const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
@@ -91,7 +86,7 @@ export async function requestSettingsChange(
   };
   const ordered = await orderSettings(etcd, order, bounds);
   if (!isOn('wait', invocation)) {
-    terminal.out('Ordered: e2d sees to it, and "e2d cluster show" tells how far it is.\n');
+    terminal.out('Request accepted. Run "e2d cluster show" to see its progress.\n');
     return;
   }
   const edition = ordered.record.edition ?? 0;

@@ -28,12 +28,17 @@ export async function run(invocation: Invocation): Promise<number> {
       terminal.out(harmless(sentenceOn(order, begun)).concat('\n'));
       if (begun.lock === null) return 0;
       const { node, change } = parseHolder(begun.lock.value);
-      terminal.err(harmless(`Waiting for what ${node} had begun before: ${change}.`).concat('\n'));
+      terminal.err(
+        harmless(
+          `Waiting for ${node} to finish an operation that started before the pause: ${change}.`,
+        ).concat('\n'),
+      );
       const isOver = await isReleased(etcd, begun.lock, bounds);
       terminal.err(
         isOver
-          ? 'That is over: nothing changes any more.\n'
-          : 'It is not known to be over: look at "e2d status" before you begin.\n',
+          ? 'The operation has finished. e2d will make no further changes.\n'
+          : 'The operation may still be running. Check "e2d status" before you start ' +
+              'maintenance.\n',
       );
       return isOver ? 0 : 1;
     }),
@@ -45,17 +50,23 @@ function askedFor(invocation: Invocation): Pick<PauseOrder, 'lastsMs' | 'why'> {
   const why = ownFlag('why', invocation) as string | undefined;
   if (lastsMs !== undefined && why !== undefined) return { lastsMs, why };
   const problems = [
-    ...(lastsMs === undefined ? ['Say with --for how long it may last, such as 2h.'] : []),
-    ...(why === undefined ? ['Say with --why what it is for, such as "moving racks".'] : []),
+    ...(lastsMs === undefined
+      ? ['--for is required: the maximum duration of the pause, such as 2h.']
+      : []),
+    ...(why === undefined
+      ? ['--why is required: the reason for the pause, such as "moving racks".']
+      : []),
   ];
   throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
 }
 
 function sentenceOn({ lastsMs }: PauseOrder, { replaced }: BegunPause): string {
-  const paused = `The cluster is paused for ${formatAge(lastsMs)}: e2d changes nothing in it until then, or until "e2d cluster resume".`;
+  const paused =
+    `The cluster is paused for ${formatAge(lastsMs)}. e2d makes no changes until then, or ` +
+    'until you run "e2d cluster resume".';
   if (replaced === null) return paused;
   const left = replaced.leftMs === null ? '' : `, which had ${formatAge(replaced.leftMs)} left`;
-  return `${paused} This takes the place of the pause ${byWhom(replaced)}${left}.`;
+  return `${paused} This replaces the pause ${byWhom(replaced)}${left}.`;
 }
 
 /**

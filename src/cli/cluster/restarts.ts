@@ -31,26 +31,29 @@ export async function describeRestarts(
   const due = members.filter(({ id }) => markOf(next, id) !== markOf(settings, id));
   const leaderId = leaderStatus(statuses)?.memberId;
   const leads = ({ id }: Member) => Number(id === leaderId);
-  if (due.length === 0) return ['Members restart for that, one at a time.'];
+  if (due.length === 0) return ['Members will restart one at a time.'];
   const names = due.toSorted((a, b) => leads(a) - leads(b)).map(memberName);
   const voters = votersOf(members);
   const margin = marginDuringRestart(due, { members, statuses });
   const whileAway =
     margin < 0
-      ? 'nothing can be written: too few others are left'
-      : `${margin > 0 ? `${margin} more` : 'none of the others'} may fail`;
+      ? 'the cluster has no quorum and cannot accept writes'
+      : `the cluster tolerates ${margin > 0 ? margin : 'no'} further ` +
+        `${margin > 1 ? 'failures' : 'failure'}`;
   const risk =
     voters.length === 1
-      ? 'It is the only member: clients wait for a moment'
-      : `While one restarts, ${whileAway}`;
+      ? 'It is the only member, so the cluster will be briefly unavailable'
+      : `During each restart, ${whileAway}`;
   const isInSteps = JSON.stringify(next) !== JSON.stringify(lastRequestedSettings(record));
   return [
-    `${joinWithAnd(names)} ${names.length === 1 ? 'restarts its' : 'restart their'} etcd, one at a time${names.length > 1 ? ' and the leader last' : ''}. ${risk}.`,
+    'etcd will restart on ' +
+      `${joinWithAnd(names)}${names.length > 1 ? ', one at a time, leader last' : ''}. ${risk}.`,
     ...(isInSteps
       ? [
           record.wantedSettings?.via === undefined
-            ? 'That is done twice: no heartbeat may come too late for a member with the old time-outs.'
-            : 'That is done once for each version.',
+            ? 'This takes two rounds, so that heartbeats never exceed the old timeouts of ' +
+              'other members.'
+            : 'This takes one round for each version.',
         ]
       : []),
   ];
@@ -102,7 +105,7 @@ export async function untilRestarted(
       const now = lastRequestedSettings(found.record);
       refuseReplaced(flags, now.flags);
       if (version !== undefined && now.version !== version) {
-        throw replaced(`etcd ${now.version ?? 'as before'}`, `etcd ${version}`);
+        throw replaced(`etcd ${now.version ?? 'at its previous version'}`, `etcd ${version}`);
       }
       if (found.record.wantedSettings === undefined) return;
     }
@@ -112,7 +115,12 @@ export async function untilRestarted(
     if (restarts !== undefined && restarts.edition >= edition) {
       const { done, left, refusedBy, obstacle } = restarts;
       if (refusedBy.length > 0) throw refused(restarts);
-      const sentence = `${done.length} of ${done.length + left.length} run as ordered${left.length === 0 ? '' : `; left: ${left.join(', ')}`}${isPaused ? '; the cluster is paused until "e2d cluster resume"' : obstacle === undefined ? '' : `; ${obstacle}`}`;
+      const blocker = isPaused ? 'paused until you run "e2d cluster resume"' : obstacle;
+      const sentence = [
+        `${done.length} of ${done.length + left.length} members updated`,
+        ...(left.length === 0 ? [] : [`remaining: ${left.join(', ')}`]),
+        ...(blocker === undefined ? [] : [blocker]),
+      ].join('; ');
       const isKnown = done.length + left.length > 0;
       if (isKnown && sentence !== told) terminal.err(harmless(sentence).concat('\n'));
       if (isKnown) told = sentence;
@@ -120,9 +128,9 @@ export async function untilRestarted(
     watch.check(report, unmanagedMember(report));
     await lock.check(everywhere, bounds);
     await pause(lookEveryMs, systemClock, bounds.signal).catch(() => {
-      throw new E2dError('The members still restart, and that goes on without you.', {
+      throw new E2dError('Stopped waiting. The restarts continue in the background.', {
         code: 'E2D_INTERRUPTED',
-        remedy: 'See "e2d cluster show".',
+        remedy: 'Run "e2d cluster show" to see the progress.',
       });
     });
   }
@@ -133,19 +141,19 @@ function refuseReplaced(flags: EtcdSettings['flags'], now: EtcdSettings['flags']
   if (others.length === 0) return;
   const only = (some: EtcdSettings['flags']) =>
     describeEtcdFlags(Object.fromEntries(others.map((flag) => [flag, some[flag] ?? ''])));
-  throw replaced(`etcd with ${only(now)}`, `with ${only(flags)}`);
+  throw replaced(`etcd with ${only(now)}`, `etcd with ${only(flags)}`);
 }
 
 function replaced(now: string, before: string): E2dError {
-  return new E2dError(`Somebody else wants ${now} by now, and not ${before}.`, {
+  return new E2dError(`Another request replaced yours: it asks for ${now} instead of ${before}.`, {
     code: 'E2D_SUPERSEDED',
-    remedy: 'See "e2d cluster history", and talk to whoever ordered that.',
+    remedy: 'Run "e2d cluster history" to see who made it.',
   });
 }
 
 export function describeEtcdFlags(flags: EtcdSettings['flags']): string {
   return Object.entries(flags)
-    .map(([flag, value]) => (value === '' ? `${flag} as before` : `${flag}=${value}`))
+    .map(([flag, value]) => (value === '' ? `${flag} unset` : `${flag}=${value}`))
     .join(', ');
 }
 
@@ -153,7 +161,7 @@ export function describeEtcdFlags(flags: EtcdSettings['flags']): string {
 function refused({ refusedBy, fallbacks, advice }: RestartReport): E2dError {
   const cause = fallbacks?.join(' ') ?? 'Run "e2d status" there for the cause.';
   return new E2dError(
-    harmless(`etcd does not start with these settings on ${joinWithAnd(refusedBy)}. ${cause}`),
+    harmless(`etcd failed to start with these settings on ${joinWithAnd(refusedBy)}. ${cause}`),
     { code: 'E2D_SETTINGS_REFUSED', remedy: advice ?? 'Change them with "e2d cluster set".' },
   );
 }

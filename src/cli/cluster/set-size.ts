@@ -48,7 +48,7 @@ export async function setSize(
     const by = callerOf(session.environment);
     const order = { by, size, at: systemClock.wallTime(), seen: { record, orders } };
     await orderSize(etcd, order, bounds);
-    terminal.out('Ordered: e2d sees to it, and "e2d cluster show" tells how far it is.\n');
+    terminal.out('Request accepted. Run "e2d cluster show" to see its progress.\n');
   }
   if (isOn('wait', invocation)) await untilReached(size, known, { bounds, terminal });
 }
@@ -72,7 +72,7 @@ async function planFor(
 
 function describeSizePlan({ members, margin, steps }: SizePlan): readonly string[] {
   const now = `The cluster has ${membersInWords(members, margin)}.`;
-  if (steps.length === 0) return [`${now} That is as many as it is to have.`];
+  if (steps.length === 0) return [`${now} That is already the desired size.`];
   const missing = steps.filter(({ name }) => name === null).length;
   return [
     now,
@@ -80,25 +80,26 @@ function describeSizePlan({ members, margin, steps }: SizePlan): readonly string
     ...(missing === 0
       ? []
       : [
-          `For ${missing === 1 ? 'one of these steps' : `${missing} of these steps`} e2d is still to be started on another machine, with --bootstrap-addrs that name one of this cluster.`,
+          `Start e2d on ${countOf(missing, 'more machine')}, with --bootstrap-addrs set to a ` +
+            'node of this cluster.',
         ]),
   ];
 }
 
 function stepInWords({ kind, name, members, margin }: SizeStep): string {
-  return `${name ?? 'another node'} ${kind}: ${membersInWords(members, margin)}`;
+  return `${name ?? 'a new node'} ${kind}: ${membersInWords(members, margin)}`;
 }
 
 function membersInWords(members: number, margin: number): string {
   const count = countOf(members, 'member');
-  if (margin < 0) return `${count}, which are no quorum`;
-  return `${count}, and ${margin === 0 ? 'none' : margin} of them may fail`;
+  if (margin < 0) return `${count} (no quorum)`;
+  return `${count} (tolerates ${countOf(margin, 'failure')})`;
 }
 
 async function askFor(size: number, invocation: Invocation, signal: AbortSignal): Promise<void> {
   if (isOn('yes', invocation)) return;
   await confirm({
-    sentence: `The cluster is to have ${countOf(size, 'member')}.`,
+    sentence: `The cluster will be resized to ${countOf(size, 'member')}.`,
     word: String(size),
     command: commandLineWith('--yes', invocation),
     terminal: invocation.terminal,
@@ -135,9 +136,11 @@ async function untilReached(
     watch.check(report, null, found && report && missingNode(found, report));
     await lock.check(asked, bounds);
     await pause(lookEveryMs, systemClock, bounds.signal).catch(() => {
-      throw new E2dError('The size is still being changed, and that goes on without you.', {
+      throw new E2dError('Stopped waiting. The resize continues in the background.', {
         code: 'E2D_INTERRUPTED',
-        remedy: 'See "e2d cluster show"; "e2d cluster set --size" with the old size calls it off.',
+        remedy:
+          'Run "e2d cluster show" to see the progress. To cancel, run "e2d cluster set --size" ' +
+          'with the old size.',
       });
     });
   }
@@ -162,8 +165,11 @@ async function look(etcd: EtcdEndpoint, bounds: Bounds) {
 }
 
 function replaced(size: number, wanted: number): E2dError {
-  return new E2dError(`Somebody else wants ${wanted} members by now, and not ${size}.`, {
-    code: 'E2D_SUPERSEDED',
-    remedy: 'See "e2d cluster show", and talk to whoever ordered that.',
-  });
+  return new E2dError(
+    `Another request replaced yours: it asks for ${wanted} members instead of ${size}.`,
+    {
+      code: 'E2D_SUPERSEDED',
+      remedy: 'Run "e2d cluster show" to see who made it.',
+    },
+  );
 }

@@ -28,12 +28,14 @@ export async function setVersion(
   const { from, to, via, isKnown } = plan;
   const told = [
     from === to
-      ? `etcd ${to} stays.`
-      : `etcd ${to} takes the place of ${from}${via.length === 0 ? '' : `, by way of ${via.join(' and ')}`}. A snapshot comes first, where there is a store.`,
+      ? `The version stays at etcd ${to}.`
+      : `etcd will change from ${from} to ` +
+        `${to}${via.length === 0 ? '' : `, via ${via.join(' and ')}`}. If a backup store is ` +
+        'configured, a snapshot is taken first.',
     ...(isKnown
       ? []
-      : [`This e2d does not know of etcd ${to}: each node has to find it by itself.`]),
-    ...wayBack(from, to),
+      : [`etcd ${to} is unknown to this version of e2d. Each node must find the binary itself.`]),
+    ...describeRollback(from, to),
   ];
   const change: Change = {
     what: flags?.what.replace(/^etcd/, `etcd ${to}`) ?? `etcd ${to}`,
@@ -46,20 +48,23 @@ export async function setVersion(
 }
 
 /** Describes whether the version change can be rolled back, and until when. */
-function wayBack(from: string, to: string): readonly string[] {
+function describeRollback(from: string, to: string): readonly string[] {
   const [before, after] = [minorOf(from), minorOf(to)];
   if (before === after) return [];
   if (stepBetween(from, to) < 0) {
     return [
-      `First etcd itself takes the data of all members to ${after}, and works like ${after} from then on.`,
-      `Order ${from} again to take that back; once the last member runs ${after}, that is an upgrade.`,
+      `etcd first downgrades the data on all members to ${after}, and behaves like ${after} ` +
+        'from then on.',
+      `To undo this, request ${from} again. Once the last member runs ${after}, that is a ` +
+        'normal upgrade.',
     ];
   }
   const way =
     'versions' in versionPathBetween(to, from, newestOf)
-      ? `${before} can be ordered again`
-      : 'only a snapshot leads back';
+      ? `you can still downgrade to ${before}`
+      : 'etcd cannot downgrade in place: restore a snapshot to go back';
   return [
-    `Until the last member runs ${after}, one that cannot run it stops the change; after that ${way}.`,
+    `Until the last member runs ${after}, the upgrade stops if a member fails to run it. After ` +
+      `that, ${way}.`,
   ];
 }

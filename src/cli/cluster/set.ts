@@ -16,7 +16,8 @@ export async function run(invocation: Invocation): Promise<number> {
   const version = ownFlag('etcd-version', invocation) as string | undefined;
   if (size === undefined && flags === undefined && version === undefined) {
     const problems = [
-      'Say what is to change: --size 5 for the number of members, --etcd heartbeat-interval=200 for a flag of every etcd, or --etcd-version 3.6.14.',
+      'Specify what to change: the number of members (--size 5), an etcd flag on all members ' +
+        '(--etcd heartbeat-interval=200), or the version (--etcd-version 3.6.14).',
     ];
     throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
   }

@@ -30,7 +30,7 @@ export async function run(invocation: Invocation): Promise<number> {
         ? JSON.stringify(report, null, 2)
         : [
             ...inWords(ordered, members),
-            ...(version === undefined ? [] : [`Every member is to run etcd ${version}.`]),
+            ...(version === undefined ? [] : [`Desired etcd version: ${version}.`]),
             ...etcdInWords(report),
             ...ordered.orders
               .slice(-5)
@@ -45,19 +45,20 @@ export async function run(invocation: Invocation): Promise<number> {
   );
 }
 
-/** Describes the desired and actual cluster size. The BOSH drain script parses this text. */
+/** Describes the desired and actual cluster size. BOSH drain scripts match ", and has 1: ". */
 export function inWords({ record }: OrderedMembers, members: readonly Member[]): readonly string[] {
   const names = members.map(memberName).toSorted();
   const size = seatsOf(record);
   const missing = size - names.length;
   const progress =
     record.wantedSize === undefined
-      ? `The cluster is to have ${countOf(size, 'member')}`
-      : `The cluster is on its way from ${record.requiredSize} to ${countOf(size, 'member')}`;
-  const steps = missing > 0 ? `, ${missing} to join` : missing < 0 ? `, ${-missing} to leave` : '';
+      ? `The cluster should have ${countOf(size, 'member')}`
+      : `The cluster is resizing from ${record.requiredSize} to ${countOf(size, 'member')}`;
+  const steps =
+    missing > 0 ? ` (${missing} to join)` : missing < 0 ? ` (${-missing} to leave)` : '';
   const leaving = (record.leaving ?? []).filter(({ id }) => members.some((one) => one.id === id));
   const told =
-    leaving.length === 0 ? '' : ` To leave: ${leaving.map(({ name }) => name).join(', ')}.`;
+    leaving.length === 0 ? '' : ` Leaving: ${leaving.map(({ name }) => name).join(', ')}.`;
   return [`${progress}, and has ${names.length}: ${names.join(', ')}${steps}.${told}`];
 }
 
@@ -71,12 +72,13 @@ function etcdInWords({
   const flags = Object.entries(etcd).map(([flag, value]) => `${flag}=${value}`);
   const { left = [], refusedBy = [] } = restarts ?? {};
   return [
-    ...(flags.length === 0 ? [] : [`Every etcd is to run with ${flags.join(', ')}.`]),
+    ...(flags.length === 0 ? [] : [`Desired etcd settings: ${flags.join(', ')}.`]),
     ...(left.length === 0 ? [] : [`Still to restart: ${left.join(', ')}.`]),
     ...(refusedBy.length === 0
       ? []
       : [
-          `etcd does not start with that on ${refusedBy.join(', ')}. "e2d status" shows the cause.`,
+          `etcd failed to start with these settings on ${refusedBy.join(', ')}. Run ` +
+            '"e2d status" for the cause.',
         ]),
   ];
 }

@@ -57,16 +57,16 @@ async function switchOver(
   if (decision.kind === 'refused') throw refused(decision);
   const from = memberName(decision.leader);
   if (decision.kind === 'leadsAlready') {
-    tell(`${from} leads already.`, { from, to: from, leader: from, leaderlessMs: null });
+    tell(`${from} is already the leader.`, { from, to: from, leader: from, leaderlessMs: null });
     return;
   }
   const to = memberName(decision.to);
   if (isOn('dry-run', invocation)) {
     const report = { from, to, leader: from, leaderlessMs: null };
-    tell(`${from} leads, and ${to} would take over.`, report);
+    tell(`Would transfer leadership from ${from} to ${to}.`, report);
     return;
   }
-  tell(`${from} leads, and ${to} is to take over.`);
+  tell(`Transferring leadership from ${from} to ${to}.`);
   const order = { seen, from: decision.leader.id, to: decision.to.id };
   const outcome = await handOver(order, { ...cluster, clock: systemClock, signal });
   const leader = seen.members.find(({ id }) => id === outcome.leaderId);
@@ -75,10 +75,12 @@ async function switchOver(
   if (leader === undefined || !isDone) throw failed({ from, to, leader, outcome });
   const { leaderlessMs } = outcome;
   const now = memberName(leader);
-  tell(
-    `Done: ${now} leads. As seen from here, there was no leader for at most ${leaderlessMs} ms.`,
-    { from, to, leader: now, leaderlessMs },
-  );
+  tell(`Done: ${now} is the leader. Observed time without a leader: at most ${leaderlessMs} ms.`, {
+    from,
+    to,
+    leader: now,
+    leaderlessMs,
+  });
 }
 
 function refused({ obstacle, sentence, remedy }: SwitchoverRefusal): E2dError {
@@ -98,10 +100,10 @@ function failed({ from, to, leader, outcome: { fault } }: Failure): E2dError {
   const why = fault === null ? '' : ` (${fault.message})`;
   const sentence =
     leader === undefined
-      ? `${from} was told to hand over to ${to}, and a majority of the voters follows no leader yet${why}.`
-      : `${memberName(leader)} leads, and not ${to}, which did not take over${why}.`;
+      ? `No leader has been elected yet after the transfer from ${from} to ${to}${why}.`
+      : `The transfer to ${to} failed${why}. The leader is ${memberName(leader)}.`;
   return new E2dError(sentence, {
     code: 'E2D_SWITCHOVER_FAILED',
-    remedy: 'Look at "e2d status", and run it again once all members are healthy.',
+    remedy: 'Check "e2d status", and run this command again when all members are healthy.',
   });
 }

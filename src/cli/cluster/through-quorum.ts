@@ -89,16 +89,16 @@ function placesIn(report: StatusReport | null): Places {
   const [clusterId = null, ...others] = new Set([report.cluster.id, ...seen].filter(Boolean));
   // S22: if several clusters are visible, the intended one cannot be determined.
   if (clusterId === null || others.length > 0) return { clusterId: null, clientUrls: [] };
-  const mates = running.filter((peer) => peer.clusterId === clusterId);
-  const clientUrls = [...report.members, ...mates].flatMap(({ clientUrl }) => clientUrl ?? []);
+  const peers = running.filter((peer) => peer.clusterId === clusterId);
+  const clientUrls = [...report.members, ...peers].flatMap(({ clientUrl }) => clientUrl ?? []);
   return { clusterId, clientUrls };
 }
 
 /** With neither a running e2d nor a stored identity, the data directory is probably wrong. */
 function noLocalNodeError(url: string): E2dError {
-  return new E2dError(`No e2d has this data dir, and no etcd that serves is at ${url}.`, {
+  return new E2dError(`No e2d node uses this data directory, and no etcd is serving at ${url}.`, {
     code: 'E2D_ETCD_FAILED',
-    remedy: 'Name the data dir of the node with --data-dir, or another node with --endpoint.',
+    remedy: "Pass the node's data directory with --data-dir, or another node with --endpoint.",
   });
 }
 
@@ -120,12 +120,12 @@ function withoutAccess(cause: unknown): E2dError {
 
 function withoutQuorum(cause: unknown): E2dError {
   return new E2dError(
-    `No member of the cluster reaches a quorum, without which nothing can be written: ${textOf(cause)}.`,
+    `The cluster cannot accept writes, because no member has quorum: ${textOf(cause)}.`,
     {
       code: 'E2D_ETCD_FAILED',
       remedy:
-        'e2d changes no members while that is so; "e2d status" names those that are missing, and ' +
-        'the flags and TLS files must be the node’s.',
+        'e2d does not change members without quorum. Run "e2d status" to see which are ' +
+        "missing. Also check that your flags and TLS files match the node's.",
       cause,
     },
   );

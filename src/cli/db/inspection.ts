@@ -88,7 +88,7 @@ function termOf(text: string, { name: table, table: { columns } }: FoundTable): 
   const refuse = (sentence: string) => new E2dError(sentence, { code: 'E2D_DB_FILTER' });
   if (column === undefined) throw refuse(`The table ${table} has no column ${name}.`);
   if (column.traits.encrypted) {
-    throw refuse(`${table}.${name} is encrypted: only the application can look for its values.`);
+    throw refuse(`${table}.${name} is encrypted. Only the application can filter by it.`);
   }
   const value = valueFrom(given, column.kind.name);
   if (!column.kind.accepts(value)) throw refuse(`${table}.${name} must be ${column.kind.wants}.`);

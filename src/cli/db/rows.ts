@@ -19,7 +19,8 @@ export async function run(invocation: Invocation): Promise<number> {
     const cells = rows.map((row) => names.map((name) => cell(row[name])));
     const all = rows.length < limit ? rows.length : await query.count();
     terminal.out(`${table(names, cells).join('\n')}\n`);
-    if (all > rows.length) terminal.err(`${rows.length} of ${all} rows; --limit shows more.\n`);
+    if (all > rows.length)
+      terminal.err(`Showing ${rows.length} of ${all} rows. Raise --limit to see more.\n`);
   });
 }
 

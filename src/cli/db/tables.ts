@@ -31,7 +31,7 @@ type Listed = FoundTable & { readonly rows: number };
 
 function render(found: readonly Listed[], namespace: string | undefined): string {
   if (found.length === 0) {
-    const who = namespace === undefined ? 'No application keeps' : `${namespace} keeps no`;
+    const who = namespace === undefined ? 'There are no e2db' : `The namespace ${namespace} has no`;
     return `${who} tables in this etcd.\n`;
   }
   const rows = found.map(({ table: { key, columns, indexes, version }, ...one }) => [

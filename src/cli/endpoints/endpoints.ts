@@ -37,8 +37,8 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 function noEndpointsError(): E2dError {
-  return new E2dError('No member of the cluster is known to serve clients now.', {
+  return new E2dError('No member is known to be serving clients.', {
     code: 'E2D_NO_ENDPOINTS',
-    remedy: 'Look at "e2d status", which says what the cluster waits for.',
+    remedy: 'Run "e2d status" to see what the cluster is waiting for.',
   });
 }

@@ -77,30 +77,33 @@ export async function withUsersOf<T>(
 /** Returns the error for a command that was given no certificates. The node may still have them. */
 function withoutCertificates({ words }: Invocation['command']): E2dError {
   return new E2dError(
-    `"e2d ${words.join(' ')}" was given no certificates, so that etcd cannot be asked for its users.`,
+    `"e2d ${words.join(' ')}" requires TLS certificates to access etcd's users, and none were ` +
+      'given.',
     {
       code: 'E2D_AUTH_UNSAFE',
       remedy:
-        'Nothing was asked, or changed: give the flags, variables or --config that this node is ' +
-        'started with; for a node without TLS, docs/users.md tells what comes first.',
+        'Nothing was changed. Pass the flags, variables or --config that this node runs with. ' +
+        'If the node does not use TLS, see docs/users.md.',
     },
   );
 }
 
 function withoutUsers(): E2dError {
   return new E2dError(
-    'This node asks the clients of etcd for no certificate, and nothing else tells users apart.',
+    'This node does not require client certificates, so etcd cannot identify users.',
     {
       code: 'E2D_AUTH_UNSAFE',
-      remedy: 'Nothing was changed; give --ca-cert and the certificates of docs/tls.md first.',
+      remedy:
+        'Nothing was changed. First configure --ca-cert and the certificates described in ' +
+        'docs/tls.md.',
     },
   );
 }
 
 function unfinished(cause: unknown): E2dError {
-  return new E2dError(`etcd did not do it all within ${limitMs / 1000} seconds.`, {
+  return new E2dError(`The operation on etcd did not finish within ${limitMs / 1000} seconds.`, {
     code: 'E2D_AUTH_UNFINISHED',
-    remedy: 'Run it again: it goes on from where it was.',
+    remedy: 'Run the command again. It resumes where it stopped.',
     cause,
   });
 }

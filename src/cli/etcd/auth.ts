@@ -16,7 +16,7 @@ export async function run(invocation: Invocation): Promise<number> {
     .filter(({ option }) => option === 'e2d-user')
     .map(({ text }) => text);
   if (moreUsers.length > 0 && invocation.argument !== 'enable') {
-    const problems = ['--e2d-user is for "e2d etcd auth enable" alone.'];
+    const problems = ['--e2d-user is only valid with "e2d etcd auth enable".'];
     throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
   }
   const work = { enable, disable, status }[invocation.argument ?? ''] ?? status;
@@ -51,16 +51,18 @@ async function enable(etcd: EtcdAsUser, { invocation, moreUsers }: Asked) {
     onStep: (sentence) => invocation.terminal.err(`${sentence}\n`),
   });
   const names = enabled.e2dUsers.map((user) => JSON.stringify(user)).join(', ');
-  const already = enabled.wasEnabled ? ' already, and still does' : ' from now on';
+  const already = enabled.wasEnabled ? 'was already' : 'is now';
   const text =
-    `etcd answers its users only${already}.\n` +
-    `e2d asks as ${names}: whoever holds such a certificate may do everything, as root may.\n`;
+    `Authentication ${already} enabled.\ne2d connects as ${names}. Any certificate with such a ` +
+    'name has full root access.\n';
   return { ...enabled, enabled: true, text };
 }
 
 async function disable({ admin, bounds }: EtcdAsUser) {
   if (await admin.isEnabled(bounds)) await admin.disable(bounds);
-  const text = 'etcd answers whoever its certificates let in. Its users and roles stay.\n';
+  const text =
+    'Authentication is disabled: every client with a trusted certificate has full access. ' +
+    'Users and roles are kept.\n';
   return { enabled: false, text };
 }
 
@@ -75,10 +77,10 @@ async function status({ tls, admin, endpoint, ownUser, bounds }: EtcdAsUser) {
   const known = await verifiedE2dUsers(endpoint, { members, serverKeyAt, bounds });
   const e2d = [...known].map(([memberId, { user, node }]) => ({ memberId, user, node }));
   const head = enabled
-    ? 'etcd answers its users only.'
-    : 'etcd answers whoever its certificates let in: users are not demanded.';
+    ? 'Authentication is enabled.'
+    : 'Authentication is disabled: every client with a trusted certificate has full access.';
   const rows = users.map(({ user, roles }) => [user, roles.join(', ')]);
-  const nodes = e2d.map(({ node, user }) => `e2d of ${node} asks as ${JSON.stringify(user)}.`);
+  const nodes = e2d.map(({ node, user }) => `e2d on ${node} connects as ${JSON.stringify(user)}.`);
   const lines = [head, ...(rows.length === 0 ? [] : table(['USER', 'ROLES'], rows)), ...nodes];
   const text = `${lines.join('\n')}\n`;
   return { enabled, ownUser, users, e2d, text };

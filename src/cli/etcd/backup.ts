@@ -33,8 +33,8 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 function unknownBackup(name: string): E2dError {
-  return new E2dError(`There is no backup ${JSON.stringify(name)} in the store.`, {
+  return new E2dError(`There is no backup ${JSON.stringify(name)} in the backup store.`, {
     code: 'E2D_SNAPSHOT_UNKNOWN',
-    remedy: '"e2d etcd backup list" shows those that there are.',
+    remedy: 'Run "e2d etcd backup list" to list the backups.',
   });
 }

@@ -69,43 +69,44 @@ export function checkReport({ alarms, comparison, newestOf }: Checked): CheckRep
 export function renderCheck(report: CheckReport): string {
   const lines = [
     ...report.members.map((member) => memberInWords(member, report)),
-    ...report.alarms.map((kind) => alarmMeanings[kind] ?? `etcd's alarm ${kind} stands.`),
+    ...report.alarms.map((kind) => alarmMeanings[kind] ?? `etcd's ${kind} alarm is active.`),
     dataInWords(report),
     ...report.versions.flatMap(versionInWords),
     '',
-    `This is what was known on ${report.knownOn}; a later e2d may know more.`,
+    `The list of known issues is from ${report.knownOn}. A newer e2d may know of more.`,
   ];
   return `${lines.map(harmless).join('\n')}\n`;
 }
 
 const alarmMeanings: Readonly<Record<string, string>> = {
-  corrupt: "etcd's alarm corrupt stands: it refuses every write, for its members' data differs.",
-  nospace: "etcd's alarm nospace stands: it refuses every write, for its database is full.",
+  corrupt:
+    "etcd's corrupt alarm is active: all writes are rejected because the members' data differs.",
+  nospace: "etcd's nospace alarm is active: all writes are rejected because the database is full.",
 };
 
 function memberInWords(
   { name, version }: CheckReport['members'][number],
   { versions }: CheckReport,
 ): string {
-  if (version === null) return `${name} does not answer.`;
+  if (version === null) return `${name} is unreachable.`;
   const known = versions.find((one) => one.version === version);
   const count = known?.findings.length ?? 0;
-  if (count === 0) return `${name} runs etcd ${version}, and nothing is known against it.`;
-  const mended = known?.mendedBy ? `, and ${known.mendedBy} mends all of it` : '';
-  return `${name} runs etcd ${version}: ${countOf(count, 'thing')} ${count === 1 ? 'is' : 'are'} known against it${mended}.`;
+  if (count === 0) return `${name} runs etcd ${version}: no known issues.`;
+  const mended = known?.mendedBy ? `, fixed in ${known.mendedBy}` : '';
+  return `${name} runs etcd ${version}: ${countOf(count, 'known issue')}${mended}.`;
 }
 
 function versionInWords({ version, findings, mendedBy }: VersionReport): readonly string[] {
   if (findings.length === 0) return [];
   const items = findings.map(({ id, severity, sentence, mendedIn }) => {
     const advisory = id === null ? '' : `${id} (${severity}): `;
-    return `- ${advisory}${sentence}; mended in ${mendedIn}`;
+    return `- ${advisory}${sentence}; fixed in ${mendedIn}`;
   });
   const way =
     mendedBy === null
-      ? 'This e2d knows of no version that mends all of it.'
-      : `To mend all of it: e2d cluster set --etcd-version ${mendedBy}`;
-  return ['', `Known against etcd ${version}:`, ...items, way];
+      ? 'This e2d knows of no version that fixes all of them.'
+      : `To fix all of them, run: e2d cluster set --etcd-version ${mendedBy}`;
+  return ['', `Known issues in etcd ${version}:`, ...items, way];
 }
 
 function dataInWords({ data, members }: CheckReport): string {
@@ -114,16 +115,19 @@ function dataInWords({ data, members }: CheckReport): string {
     case 'same':
       return members.length === 1
         ? 'There is no other member to compare its data with.'
-        : `All members have the same data, ${at}.`;
+        : `All members have the same data ${at}.`;
     case 'differing': {
-      const whose = `The data of ${joinWithAnd(data.names)} differs from that of most members, ${at}`;
+      const whose = `The data on ${joinWithAnd(data.names)} differs from the majority ${at}`;
       return data.copies === undefined
-        ? `${whose}: "e2d node replace ${data.names[0]}" has that member join anew.`
+        ? `${whose}. Run "e2d node replace ${data.names[0]}" to replace that member.`
         : `${whose}, ${describePossibleCopies(data.copies)}.`;
     }
     case 'disputed':
-      return `The members' data differs ${at}, and no majority has the same: nobody can tell which is right.`;
+      return (
+        `The members' data differs ${at}. No majority agrees, so e2d cannot tell which copy is ` +
+        'correct.'
+      );
     case 'unknown':
-      return 'Not every member could be compared with the others.';
+      return 'Some members could not be compared.';
   }
 }

@@ -18,7 +18,7 @@ export async function run(invocation: Invocation): Promise<number> {
       onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
     });
     for (const warning of binaries.warnings) terminal.err(`${warning}\n`);
-    terminal.out(`etcd ${binaries.version} is in ${binaries.dir}\n`);
+    terminal.out(`etcd ${binaries.version} is installed in ${binaries.dir}\n`);
     return 0;
   } catch (error) {
     throw stop.orderly.aborted ? interrupted(error) : error;

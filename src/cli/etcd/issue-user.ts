@@ -30,7 +30,7 @@ export async function issueFor(
   const { 'ca-cert': caCert, 'ca-key': caKey } = values;
   if (caCert === undefined || caKey === undefined) {
     const missing = [caCert ?? '--ca-cert', caKey ?? '--ca-key'].filter((one) => /^--/.test(one));
-    const problems = [`An authority is needed to issue certificates: give ${missing.join(', ')}.`];
+    const problems = [`Issuing certificates requires a CA. Pass ${missing.join(' and ')}.`];
     throw badConfig({ problems, warnings: [] }, help);
   }
   const caCertificate = await readText(resolve(environment.cwd, caCert));
@@ -65,13 +65,14 @@ export async function issueAndPrint(
   if (Object.values(defaultCommonNames).includes(user)) {
     throw badUser(
       user,
-      'Nodes show certificates of this name: whoever shares it may do all they may.',
+      'This name is reserved for node certificates, and would grant the same access. Choose ' +
+        'another name.',
     );
   }
   const issued = await issueFor(user, lifetimeMs, { values, environment, help });
   if (issued.isCutShort) {
     const end = issued.notAfter.toISOString();
-    terminal.err(`Warning: the certificate ends with its authority, at ${end}.\n`);
+    terminal.err(`Warning: the certificate expires early, together with its CA, at ${end}.\n`);
   }
   if (isFile) {
     const paths = await writeHere(user, issued, environment);

@@ -8,7 +8,10 @@ export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   const user = invocation.argument ?? '';
   if (user === rootUser) {
-    throw badUser(user, '"e2d etcd root-issue" issues one for root, for two hours.');
+    throw badUser(
+      user,
+      'Run "e2d etcd root-issue" to get a root certificate that is valid for two hours.',
+    );
   }
   return issueAndPrint(user, Number(ownFlag('ttl', invocation)), invocation);
 }

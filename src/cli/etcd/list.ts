@@ -30,10 +30,13 @@ function render({ cacheDir, found, problems, installable }: EtcdListing): string
   const lines =
     rows.length > 0
       ? table(['', 'VERSION', 'FROM', 'DIRECTORY', 'SOURCE'], rows, ['SOURCE', 'FROM'])
-      : ['No etcd is on this machine; "e2d run" installs one, or "e2d etcd install" does now.'];
-  if (rows.length > 0) lines.push('', '* is what "e2d run" would take.');
-  lines.push(`The cache is ${cacheDir}.`);
-  if (installable.length > 0) lines.push(`Releases to install: ${ranges(installable)}.`);
+      : [
+          'No etcd binary was found. "e2d run" installs one automatically, or run ' +
+            '"e2d etcd install" now.',
+        ];
+  if (rows.length > 0) lines.push('', '* marks the binary that "e2d run" would use.');
+  lines.push(`Cache directory: ${cacheDir}`);
+  if (installable.length > 0) lines.push(`Available to install: ${ranges(installable)}`);
   lines.push(...warnings, ...problems);
   return `${lines.join('\n')}\n`;
 }

@@ -14,8 +14,8 @@ export async function run(invocation: Invocation): Promise<number> {
     const folder = resolve(session.environment.cwd, output);
     await mkdir(folder, { recursive: true, mode: 0o755 }).catch((cause: unknown) => {
       const isFile = /^(EEXIST|ENOTDIR)/.test(textOf(cause));
-      const why = isFile ? 'is not a directory' : `cannot be made (${textOf(cause)})`;
-      const remedy = 'Name another one with --dir.';
+      const why = isFile ? 'is not a directory' : `cannot be created (${textOf(cause)})`;
+      const remedy = 'Choose another directory with --dir.';
       throw new E2dError(`${folder} ${why}.`, { code: 'E2D_OUTPUT_FILE', remedy, cause });
     });
     const wanted = { maxBackups };

@@ -123,7 +123,7 @@ export async function resolveEtcdAccess(invocation: Invocation, session: Session
 }
 
 function onlyObserves(): E2dError {
-  return new E2dError('Nothing was changed: by its options this e2d only observes.', {
+  return new E2dError('e2d is in observe mode. Nothing was changed.', {
     code: 'E2D_ONLY_OBSERVES',
   });
 }

@@ -25,7 +25,7 @@ export async function run(invocation: Invocation): Promise<number> {
   if (haveKeysInCommon(prefix, volatilePrefix)) {
     const { terminal } = invocation;
     terminal.err(
-      `Warning: ${user} may write e2d’s own keys, those that begin ${volatilePrefix}.\n`,
+      `Warning: ${user} will have write access to e2d's own keys under ${volatilePrefix}.\n`,
     );
   }
   return inSession(invocation, (session) =>

@@ -14,7 +14,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const values = await loadValues({ help: helpOf(command), flags, isOfNode }, environment);
   const caKey = values['ca-key'];
   if (caKey === undefined) {
-    const problems = ['No --ca-key says which key to derive the gossip key of.'];
+    const problems = ['--ca-key is required: the gossip key is derived from it.'];
     throw badConfig({ problems, warnings: [] }, helpOf(command));
   }
   await writeGossipKey(await gossipKeyOfCa(resolve(environment.cwd, caKey)), invocation);

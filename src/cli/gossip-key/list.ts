@@ -32,6 +32,6 @@ export async function run(invocation: Invocation): Promise<number> {
 export function renderKeys({ source, ids, problem }: GossipKeysReport): string {
   if (source === null) return 'Gossip is not encrypted.\n';
   const lines = ids.map((id, index) => `${id}  ${index === 0 ? 'sends and accepts' : 'accepts'}`);
-  const trouble = problem === null ? [] : [`They stay as they were: ${problem}`];
-  return `${[`Keys of ${source}:`, ...lines, ...trouble].join('\n')}\n`;
+  const trouble = problem === null ? [] : [`Reload failed, so these keys stay in use: ${problem}`];
+  return `${[`Keys from ${source}:`, ...lines, ...trouble].join('\n')}\n`;
 }

@@ -21,11 +21,11 @@ export async function writeGossipKey(key: GossipKey, invocation: Invocation): Pr
   try {
     await writeFile(path, text, { flag: 'wx', mode: 0o600, flush: true });
   } catch (cause) {
-    throw new E2dError(`The gossip key cannot be written to ${path} (${textOf(cause)}).`, {
+    throw new E2dError(`Cannot write the gossip key to ${path}: ${textOf(cause)}.`, {
       code: 'E2D_OUTPUT_FILE',
-      remedy: 'Name a new file in a folder that this user can write to.',
+      remedy: 'Choose a file that does not exist yet, in a writable directory.',
       cause,
     });
   }
-  terminal.out(`The gossip key ${key.id} is in ${path}, which only its owner may read.\n`);
+  terminal.out(`Wrote gossip key ${key.id} to ${path}, readable only by its owner.\n`);
 }

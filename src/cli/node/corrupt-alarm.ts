@@ -31,7 +31,10 @@ export async function checkCorruptAlarmForReplace(
   if (!isDespiteMajority && !isSuspect(name, members)) throw agrees(name, members);
   refuseDelayedRemoval(member, { ...seen, isPaused: (known.report?.pause ?? null) !== null });
   refuseWrongLeader(member, seen, members);
-  return `etcd's alarm corrupt is taken back for it: the cluster takes writes again, and until ${name} has left, whoever reads from it may read wrong data.`;
+  return (
+    `This disarms etcd's corrupt alarm, so the cluster accepts writes again. Until ${name} has ` +
+    'left, reads from it may return wrong data.'
+  );
 }
 
 /** Disarms the alarm. etcd may raise it again at each check until the member has left. */
@@ -55,8 +58,10 @@ function refuseDelayedRemoval(
     ? 'the cluster is paused'
     : `${joinWithAnd(away.map(memberName))} must be healthy first`;
   throw refused(
-    `${memberName(member)} cannot leave now: ${why}. Until it has, its data could spread.`,
-    'The alarm stands, and nothing was ordered. Mend that first, and call the command again.',
+    `${memberName(member)} cannot leave now: ${why}. Its corrupt data could spread if the ` +
+      'alarm were disarmed.',
+    'The alarm is still active, and nothing was changed. Fix that first, then run the command ' +
+      'again.',
   );
 }
 
@@ -73,8 +78,9 @@ function refuseWrongLeader(
   const name = memberName(leader);
   if (!verdict.names.includes(name) || verdict.copies !== undefined) return;
   throw refused(
-    `${memberName(member)} would join anew with the data of the leader, ${name}, which differs from that of most members, too.`,
-    `Replace that one first: "e2d node replace ${name}".`,
+    `${memberName(member)} would rejoin with a copy of the data on the leader, ${name}, which ` +
+      'also differs from the majority.',
+    `Replace the leader first: run "e2d node replace ${name}".`,
   );
 }
 
@@ -85,21 +91,32 @@ function refused(sentence: string, remedy: string): E2dError {
 function agrees(name: string, members: readonly HashedMember[]): E2dError {
   const verdict = judgeData(members);
   if (verdict.kind === 'same') {
-    return new E2dError('All members have the same data by now, though the alarm still stands.', {
-      code: 'E2D_DATA_AGREES',
-      remedy: 'End the alarm: etcdctl --endpoints "$(e2d endpoints)" alarm disarm',
-    });
+    return new E2dError(
+      'All members now have the same data, but the corrupt alarm is still active.',
+      {
+        code: 'E2D_DATA_AGREES',
+        remedy: 'Disarm the alarm: etcdctl --endpoints "$(e2d endpoints)" alarm disarm',
+      },
+    );
   }
   return verdict.kind === 'differing'
     ? new E2dError(
-        `${name} has the same data as most members: that of ${joinWithAnd(verdict.names)} differs.`,
+        `${name} has the same data as the majority. The data on ${joinWithAnd(verdict.names)} ` +
+          'differs.',
         {
           code: 'E2D_DATA_AGREES',
-          remedy: `Replace that one: "e2d node replace ${verdict.names[0]}"; or add --despite-majority if you know better.`,
+          remedy:
+            `Run "e2d node replace ${verdict.names[0]}" instead. If you are sure that the ` +
+            'majority is wrong, add --despite-majority.',
         },
       )
-    : new E2dError(`Nothing is known against the data of ${name}: not all could be compared.`, {
-        code: 'E2D_DATA_AGREES',
-        remedy: 'See "e2d etcd check"; add --despite-majority if you know that its data is wrong.',
-      });
+    : new E2dError(
+        `Cannot confirm that the data on ${name} is corrupt: the comparison of the members was ` +
+          'inconclusive.',
+        {
+          code: 'E2D_DATA_AGREES',
+          remedy:
+            'Run "e2d etcd check". If you are sure that its data is wrong, add --despite-majority.',
+        },
+      );
 }

@@ -17,6 +17,7 @@ import { OperatorWatch, unmanagedMember } from '../cluster/operator-watch.ts';
 import { standingBy } from '../cluster/standing-by.ts';
 import { type Bounds, type KnownHere, throughQuorum } from '../cluster/through-quorum.ts';
 import type { Invocation } from '../command.ts';
+import { countOf } from '../output/amounts.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';
@@ -86,10 +87,10 @@ export async function requestDeparture(
         // A check that was already running may raise the alarm once more.
         await keepGoing().catch(() => undefined);
       }
-      const done = isAwaited ? 'has left the cluster' : 'was told to leave';
+      const done = isAwaited ? 'has left the cluster' : 'was asked to leave';
       const then = after.mayReturn
-        ? 'its node, or one that stands by, takes its place'
-        : `"e2d node return ${name}" takes that back`;
+        ? 'its node or a standby node will join as a new member'
+        : `to undo this, run "e2d node return ${name}"`;
       const sentence = `${name} ${done}; ${then}.`;
       terminal.out(`${harmless(sentence)}\n`);
       return 0;
@@ -98,9 +99,9 @@ export async function requestDeparture(
 }
 
 function onlyMember(name: string): E2dError {
-  return new E2dError(`${name} is the only member of the cluster, which would end with it.`, {
+  return new E2dError(`${name} cannot leave, because it is the only member of the cluster.`, {
     code: 'E2D_LAST_MEMBER',
-    remedy: 'Have others join first: "e2d cluster set --size 3".',
+    remedy: 'Add members first: run "e2d cluster set --size 3".',
   });
 }
 
@@ -113,10 +114,12 @@ function outlook(
   const healthy = healthyVoters(left, statuses).length;
   const margin = quorumMargin(healthy, votersOf(left).length);
   const name = memberName(member);
-  const after = `Without ${name} the cluster has ${left.length} members, of which ${Math.max(0, margin)} may fail`;
+  const after =
+    `Without ${name}, the cluster has ${countOf(left.length, 'member')} and tolerates ` +
+    `${countOf(Math.max(0, margin), 'failure')}`;
   return spares.length === 0
-    ? `${after}; no node stands by to take its place.`
-    : `${after}, until ${spares[0]}, which stands by, has taken its place.`;
+    ? `${after}. No standby node is available to replace it.`
+    : `${after}, until the standby node ${spares[0]} replaces it.`;
 }
 
 interface Watch {
@@ -150,21 +153,28 @@ async function untilGone(
     await pause(500, systemClock, bounds.signal).catch(() => {
       const name = memberName(member);
       throw needsMe
-        ? new E2dError(`${name} has yet to leave, and etcd's alarm may come back and keep it.`, {
+        ? new E2dError(
+            `${name} has not left yet. etcd may raise the corrupt alarm again, which blocks the ` +
+              'removal.',
+            {
+              code: 'E2D_INTERRUPTED',
+              remedy: 'Run the command again, and wait until it reports that the member has left.',
+            },
+          )
+        : new E2dError(`Stopped waiting. The removal of ${name} continues in the background.`, {
             code: 'E2D_INTERRUPTED',
-            remedy: 'Call the command again, until it says that the member has left.',
-          })
-        : new E2dError(`${name} has yet to leave, and that goes on without you.`, {
-            code: 'E2D_INTERRUPTED',
-            remedy: `"e2d node return ${name}" takes it back.`,
+            remedy: `To cancel it, run "e2d node return ${name}".`,
           });
     });
   }
 }
 
 function stays(member: Member): E2dError {
-  return new E2dError(`${memberName(member)} stays: somebody has taken the order back.`, {
-    code: 'E2D_SUPERSEDED',
-    remedy: 'See "e2d cluster history", and talk to whoever did that.',
-  });
+  return new E2dError(
+    `${memberName(member)} stays in the cluster, because the request was cancelled.`,
+    {
+      code: 'E2D_SUPERSEDED',
+      remedy: 'Run "e2d cluster history" to see who cancelled it.',
+    },
+  );
 }

@@ -17,16 +17,19 @@ export async function run(invocation: Invocation): Promise<number> {
       const { leaving = [] } = record;
       const member = leaving.findLast((one) => one.name === name);
       if (member === undefined) {
-        const names = leaving.map((one) => one.name).join(', ') || 'nobody';
-        throw new E2dError(`${name ?? 'The node here'} was not told to leave: ${names} was.`, {
-          code: 'E2D_UNKNOWN_MEMBER',
-          remedy: 'Name the member that is to stay, or may join again.',
-        });
+        const names = leaving.map((one) => one.name).join(', ') || 'none';
+        throw new E2dError(
+          `${name ?? 'This node'} was not asked to leave. Members asked to leave: ${names}.`,
+          {
+            code: 'E2D_UNKNOWN_MEMBER',
+            remedy: 'Pass the name of the member that should stay or rejoin.',
+          },
+        );
       }
       const order = { by: callerOf(session.environment), at: systemClock.wallTime(), member };
       await orderDeparture(etcd, { ...order, isOff: true }, bounds);
       invocation.terminal.out(
-        `${harmless(`${member.name} stays, or joins again as soon as there is room for it.`)}\n`,
+        `${harmless(`${member.name} stays, or rejoins as soon as the cluster needs a member.`)}\n`,
       );
       return 0;
     }),

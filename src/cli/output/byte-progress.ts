@@ -58,6 +58,6 @@ function bar(percent: number | null): string {
 }
 
 function amount(percent: number | null, doneBytes: number, totalBytes: number | null): string {
-  if (percent !== null) return `${percent} % of ${formatSize(totalBytes ?? 0)}`;
-  return doneBytes === 0 ? 'begun' : formatSize(doneBytes);
+  if (percent !== null) return `${percent}% of ${formatSize(totalBytes ?? 0)}`;
+  return doneBytes === 0 ? 'started' : formatSize(doneBytes);
 }

@@ -21,9 +21,9 @@ export interface Question {
 export async function confirm(question: Question): Promise<void> {
   const { sentence, word, command, terminal, signal } = question;
   if (!process.stdin.isTTY || !terminal.errIsTerminal) {
-    throw new E2dError('There is no terminal on which to ask for your word, so nothing was done.', {
+    throw new E2dError('Cannot ask for confirmation without a terminal. Nothing was changed.', {
       code: 'E2D_NOT_CONFIRMED',
-      remedy: `Look at what would be done, and then run: ${command}`,
+      remedy: `Review the plan, then run: ${command}`,
     });
   }
   const lines = createInterface({ input: process.stdin, output: process.stderr });
@@ -32,21 +32,21 @@ export async function confirm(question: Question): Promise<void> {
   lines.once('SIGINT', () => ctrlC.abort());
   const ended = anySignal([signal, ctrlC.signal]);
   try {
-    const asked = lines.question(`${sentence} Type "${word}" to go on: `, { signal: ended });
+    const asked = lines.question(`${sentence} Enter "${word}" to confirm: `, { signal: ended });
     // Ctrl-D counts as "no".
     const typed = await asked.catch(() => '');
     if (ended.aborted) {
-      throw new E2dError('Nothing was done.', {
+      throw new E2dError('Cancelled. Nothing was changed.', {
         code: 'E2D_INTERRUPTED',
-        remedy: 'Call the command again when you have decided.',
+        remedy: 'Run the command again when you are ready.',
       });
     }
     if (typed.trim() === word) return;
   } finally {
     lines.close();
   }
-  throw new E2dError(`"${word}" was not typed, so nothing was done.`, {
+  throw new E2dError(`The input did not match "${word}". Nothing was changed.`, {
     code: 'E2D_NOT_CONFIRMED',
-    remedy: 'Call the command again.',
+    remedy: 'Run the command again.',
   });
 }

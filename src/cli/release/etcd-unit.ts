@@ -41,7 +41,7 @@ StartLimitIntervalSec=0
 Type=notify
 User=${uid}
 Group=${gid}
-${variables.map((one) => `Environment=${quoted(one)}\n`).join('')}# An etcd that runs on the data has this lock: this one waits for its end, and takes its place.
+${variables.map((one) => `Environment=${quoted(one)}\n`).join('')}# A running etcd holds this lock. Wait for it to exit, then take over.
 ExecStartPre=flock ${database} true
 TimeoutStartSec=infinity
 ExecStart=${[program, ...args].map(quoted).join(' ')}
@@ -66,8 +66,12 @@ export function commandOf(
   const hidden = args.map(withoutValuesOf(extraArgs));
   const names = variables.map((one) => one.replace(/=.*$/s, ''));
   const also = [
-    ...(names.length === 0 ? [] : [`, with ${joinWithAnd(names)} as in its environment now`]),
-    ...(hidden.join() === args.join() ? [] : [', with the values of etcd-extra-args for ***']),
+    ...(names.length === 0
+      ? []
+      : [`, with the current values of ${joinWithAnd(names)} in its environment`]),
+    ...(hidden.join() === args.join()
+      ? []
+      : [', replacing *** with the values from etcd-extra-args']),
   ];
   const line = [program, ...hidden].map(shellWord).join(' ');
   return `this command, as user ${uid}${also.join('')}:\n     ${line}`;

@@ -48,13 +48,13 @@ export async function run(invocation: Invocation): Promise<number> {
     }
     const removesKeys = isOn('remove-keys', invocation);
     if (removesKeys) await refuseWhileOtherNodesRun(release, invocation, session.signal);
-    const steps = [...stepsOf(release), ...(removesKeys ? [`${removal} are removed`] : [])];
+    const steps = [...stepsOf(release), ...(removesKeys ? [`Delete ${removal}`] : [])];
     const told = steps.map((step, at) => `  ${at + 1}. ${step}\n`).join('');
-    terminal.out(sanitizeLines(`To leave etcd ${release.etcd.name} without e2d:\n${told}`));
+    terminal.out(sanitizeLines(`Steps to release etcd ${release.etcd.name} from e2d:\n${told}`));
     if (isOn('dry-run', invocation)) return 0;
     if (!isOn('yes', invocation)) {
       await confirm({
-        sentence: 'Nobody heals this member from then on.',
+        sentence: 'This member will no longer be repaired automatically.',
         word: release.etcd.name,
         command: commandLineWith('--yes', invocation),
         terminal,
@@ -74,13 +74,13 @@ export async function run(invocation: Invocation): Promise<number> {
         await etcd.transact({ conditions: [], success }, { timeoutMs: 10_000 });
       });
     }
-    terminal.out(sanitizeLines(`e2d has left ${release.etcd.name}. ${wayBack}\n`));
+    terminal.out(sanitizeLines(`e2d no longer manages ${release.etcd.name}. ${undoHint}\n`));
     return 0;
   });
 }
 
-const removal = `all keys below ${volatilePrefix}/`;
-const wayBack = '"e2d adopt" has it look after that etcd again.';
+const removal = `all keys under ${volatilePrefix}/`;
+const undoHint = 'To undo this, run "e2d adopt".';
 
 async function planRelease(invocation: Invocation, session: Session): Promise<Release> {
   const config = await nodeConfigOf(invocation, session);
@@ -88,8 +88,8 @@ async function planRelease(invocation: Invocation, session: Session): Promise<Re
   const etcd = record === null || record === 'damaged' ? null : await runningAs(record);
   if (etcd === null) {
     throw refused(
-      `No etcd of e2d runs on ${config.dataDir}.`,
-      'Start the node first, or name its data dir with --data-dir.',
+      `No etcd managed by e2d is running on ${config.dataDir}.`,
+      'Start the node first, or pass its data directory with --data-dir.',
     );
   }
   const { signal, environment } = session;
@@ -122,8 +122,8 @@ async function refuseWhileOtherNodesRun(
     if (systemClock.nowMs() >= untilMs) {
       const names = others.map(({ name }) => name).sort();
       throw refused(
-        `The keys of e2d stay while ${joinWithAnd(names)} ${names.length === 1 ? 'has' : 'have'} an e2d.`,
-        'Release the other nodes first, and give --remove-keys with the last one.',
+        `Cannot remove e2d's keys while e2d is running on ${joinWithAnd(names)}.`,
+        'Release the other nodes first, and pass --remove-keys on the last one.',
       );
     }
     await pause(500, systemClock, signal);
@@ -132,19 +132,20 @@ async function refuseWhileOtherNodesRun(
 
 function stepsOf({ etcd, config, service, unit, manifest, report }: Release): readonly string[] {
   const running =
-    report === null ? 'e2d has ended already' : `e2d (process ${report.node.pid}) ends`;
+    report === null ? 'e2d is already stopped' : `Stop e2d (process ${report.node.pid})`;
   if (manifest !== null) {
     return [
-      `${service ?? 'e2d'} is stopped and disabled: etcd ends with it`,
-      `${disabledManifestPath(manifest)} becomes ${manifest}: the kubelet starts etcd again`,
+      `Stop and disable ${service ?? 'e2d'}. This also stops etcd`,
+      `Move ${disabledManifestPath(manifest)} back to ${manifest}. The kubelet then starts etcd`,
     ];
   }
-  const ended = service === null ? running : `${running}, and ${service} is disabled`;
+  const ended = service === null ? running : `${running}. Disable ${service}`;
   return [
-    `${ended}; etcd goes on as it runs`,
+    `${ended}. etcd keeps running without a restart`,
     unit === null
-      ? `nobody starts etcd again when it ends: have something do so with ${commandOf(etcd, config.etcd.extraArgs)}`
-      : `${unitPath(unit)} is written and enabled: it starts etcd again with the same flags`,
+      ? 'Nothing will restart etcd if it exits. Set up a supervisor that runs ' +
+        `${commandOf(etcd, config.etcd.extraArgs)}`
+      : `Write and enable ${unitPath(unit)}, which restarts etcd with the same flags if it exits`,
   ];
 }
 

@@ -36,15 +36,15 @@ export async function refuseReturn(
   const kept = disabledManifestPath(manifest);
   if (service === null) {
     throw refused(
-      'No service runs the e2d of this node, and it would go on beside the kubelet.',
-      `End it yourself, and give the kubelet its manifest back: mv ${kept} ${manifest}`,
+      'e2d does not run as a service on this node, so it would keep running alongside the kubelet.',
+      `Stop e2d yourself, then restore the manifest: mv ${kept} ${manifest}`,
     );
   }
   const text = await readFile(kept, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error;
     throw refused(
-      `"e2d adopt" has taken no manifest from ${manifest}: there is no ${kept}.`,
-      'Name the place that it had, with --manifest.',
+      `Cannot restore ${manifest}: ${kept}, where "e2d adopt" would have moved it, does not exist.`,
+      'Pass the original path of the manifest with --manifest.',
     );
   });
   const { version } = await cluster.own.status({ signal, timeoutMs: 5_000 });
@@ -56,8 +56,8 @@ export async function refuseReturn(
   const [misfit = null] = misfits;
   if (misfit !== null && !misfits.includes(null)) {
     throw refused(
-      `${kept} starts another etcd: ${misfit.sentence} (S23).`,
-      `Have it name the one that runs first, which is ${version}.`,
+      `${kept} would start an incompatible etcd version: ${misfit.sentence} (S23).`,
+      `First edit it to use the running version, ${version}.`,
     );
   }
   refuseWithoutMargin(name, seen);
@@ -80,8 +80,9 @@ export async function returnToKubelet(
     while ((await serves()) === null) {
       if (waiting.aborted || systemClock.nowMs() > untilMs) {
         throw unfinished(
-          `The kubelet has ${manifest} again, and its etcd does not serve yet.`,
-          'Go on with other members once it does: see "journalctl -u kubelet".',
+          `${manifest} was restored, but etcd is not serving yet.`,
+          'Wait until it serves before you release other members. Run "journalctl -u kubelet" ' +
+            'for details.',
         );
       }
       await pause(500, systemClock, waiting).catch(() => undefined);

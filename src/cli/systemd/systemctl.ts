@@ -16,9 +16,9 @@ export async function systemctl(args: readonly string[], signal: AbortSignal): P
   const run = { args: ['--wait', 'systemctl', ...args], env: process.env, signal, timeoutMs };
   const said = await runProgram('setsid', run).catch((cause) => {
     signal.throwIfAborted();
-    throw new E2dError(`"systemctl ${args.join(' ')}" does not work: ${textOf(cause)}`, {
+    throw new E2dError(`"systemctl ${args.join(' ')}" failed: ${textOf(cause)}`, {
       code: 'E2D_ADOPT_SYSTEMD',
-      remedy: 'Call this as root, and again once systemd does that.',
+      remedy: 'Fix that systemd error, and run this command again as root.',
       cause,
     });
   });

@@ -43,7 +43,7 @@ export function tellSystemd(
       try {
         await promisify(execFile)('systemd-notify', notice, { env, signal, timeout: timeoutMs });
       } catch (problem) {
-        if (!signal.aborted) warn(`systemd is not told how this node is: ${textOf(problem)}`);
+        if (!signal.aborted) warn(`Cannot report the node's status to systemd: ${textOf(problem)}`);
         return retryAfterMs;
       }
       // With `isDeaf`, the notification did not reset the watchdog.
