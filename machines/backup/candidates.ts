@@ -94,7 +94,9 @@ function possiblyIntactSnapshots(
     const doubt = { id, isOwn: true, lineage: entry.record.lineage, isBroken: false } as const;
     if (defectOf(entry) === null) return [{ ...doubt, problem: `Snapshot ${id}: ${sentence}` }];
     if (!isCutShort(entry)) return [];
-    const problem = `Snapshot ${id} is not all there. ${sentence} Is the store still being copied?`;
+    const problem =
+      `Snapshot ${id} is incomplete. ${sentence} A copy of the backup store may still be in ` +
+      'progress.';
     return [{ ...doubt, problem }];
   });
 }
@@ -124,6 +126,10 @@ export function obstacleTo(entry: SnapshotEntry, request: Means): string | null 
 function snapshotKeyBlocker(entry: SnapshotEntry, { keyIds }: Means): string | null {
   const keyId = entry.kind === 'e2d' ? entry.record.encryptionKeyId : null;
   if (keyId === null || keyIds.includes(keyId)) return null;
-  const given = keyIds.length === 0 ? 'none was given' : `given: ${keyIds.join(', ')}`;
-  return `It needs the encryption key ${keyId} (${given}): pass that key with --snapshot-decryption-key-file.`;
+  const given =
+    keyIds.length === 0 ? 'no key is configured' : `configured keys: ${keyIds.join(', ')}`;
+  return (
+    `It needs the encryption key ${keyId} (${given}). Pass that key with ` +
+    '--snapshot-decryption-key-file.'
+  );
 }

@@ -7,12 +7,15 @@ export function defectOf(entry: SnapshotEntry): string | null {
   const { stored, content } = entry.record;
   if (content.sizeBytes === 0) return 'It is empty.';
   if (entry.storedBytes !== stored.sizeBytes) {
-    return `It has ${entry.storedBytes} bytes in the store, and had ${stored.sizeBytes} when taken.`;
+    return (
+      `Its size in the backup store is ${entry.storedBytes} bytes, but ${stored.sizeBytes} ` +
+      'bytes were uploaded.'
+    );
   }
   // An older etcd rejects even intact data, so its failed restore test does not count.
   const { proof } = entry;
   if (proof?.outcome === 'failed' && !isOfNewerEtcd(entry, proof.etcdVersion)) {
-    return `Its proof failed at ${proof.provenAt}: ${proof.sentence}`;
+    return `Its restore test failed at ${proof.provenAt}: ${proof.sentence}`;
   }
   return null;
 }
@@ -31,11 +34,16 @@ export function snapshotVersionBlocker(entry: SnapshotEntry, installed: string):
   const version = entry.kind === 'e2d' ? entry.record.etcdVersion : entry.etcdVersion;
   const theirs = minorOf(version);
   const ours = minorOf(installed);
-  if (theirs === null) return `It does not say of which etcd it is: "${version}" is no version.`;
-  if (ours === null) return `It is of etcd ${version}, and "${installed}" here is no version.`;
-  if (theirs.major < 3) return `It is of etcd ${version}, whose data etcd 3 cannot restore.`;
+  if (theirs === null) return `Its recorded etcd version "${version}" is invalid.`;
+  if (ours === null)
+    return (
+      `It was written by etcd ${version}, and the installed etcd reports the invalid version ` +
+      `"${installed}".`
+    );
+  if (theirs.major < 3)
+    return `It was written by etcd ${version}, and etcd 3 cannot restore that format.`;
   return isOfNewerEtcd(entry, installed)
-    ? `It is of etcd ${version}, newer than the ${installed} that is here.`
+    ? `It was written by etcd ${version}, which is newer than the installed etcd ${installed}.`
     : null;
 }
 

@@ -218,16 +218,16 @@ function descend(lineages: Lineages, leaf: string, known: boolean): Judged[] {
   const order: Judged[] = [];
   let restoredFrom: Lineage['parent'] = null;
   let sentence = known
-    ? `It is of lineage ${leaf}, this cluster's own.`
-    : `It is of lineage ${leaf}, the last one in the store.`;
+    ? `It belongs to this cluster's lineage ${leaf}.`
+    : `It belongs to lineage ${leaf}, the latest in the backup store.`;
   for (const name of pathOf(lineages, leaf)) {
     const lineage = lineages.get(name);
     const within = upTo(restoredFrom, lineage?.entries ?? []);
     for (const entry of within) order.push({ entry, sentence });
     restoredFrom = lineage?.parent ?? null;
     sentence =
-      `It is of lineage ${restoredFrom?.lineage}, ` +
-      `which ${name} was restored from at revision ${restoredFrom?.revision}.`;
+      `It belongs to lineage ${restoredFrom?.lineage}, from which lineage ${name} was restored ` +
+      `at revision ${restoredFrom?.revision}.`;
   }
   return order;
 }
@@ -252,15 +252,17 @@ function upTo(from: Point | null, newestFirst: readonly E2dEntry[]): readonly E2
 }
 
 function whyOutside(entry: SnapshotEntry, leaf: string, path: ReadonlySet<string>): string {
-  if (entry.kind !== 'e2d') return 'It does not tell its lineage, and others in the store do.';
+  if (entry.kind !== 'e2d')
+    return 'It has no recorded lineage, unlike other snapshots in the backup store.';
   const { lineage } = entry.record;
   return path.has(lineage)
-    ? `It is of lineage ${lineage}, from after the point that its successor was restored from.`
-    : `It is of lineage ${lineage}, which ${leaf} does not descend from.`;
+    ? `It belongs to lineage ${lineage}, but is newer than the point from which the next ` +
+        'lineage was restored.'
+    : `It belongs to lineage ${lineage}, which is not an ancestor of lineage ${leaf}.`;
 }
 
 function withoutLineage(entries: readonly SnapshotEntry[]): CurrentLineage {
-  const sentence = 'It does not tell its lineage, as none in the store does.';
+  const sentence = 'Like all snapshots in the backup store, it has no recorded lineage.';
   const order = [...entries].sort(byTime).map((entry) => ({ entry, sentence }));
   return { kind: 'one', lineage: null, order, outside: [] };
 }

@@ -24,14 +24,14 @@ export function restoreTestPauseMs({ settings }: BackupContext): number {
 export function restoreTestsRequest({ identity }: BackupContext): EffectInput<'readProofs'> {
   return {
     lineage: identity.lineage ?? '',
-    ...because('S6', 'a backup counts for nothing until it was restored'),
+    ...because('S6', 'a backup is verified only by restoring it'),
   };
 }
 
 export function restoreTestRequest({ backup }: BackupContext): EffectInput<'proveSnapshot'> {
   return {
     snapshotId: backup.toProve ?? '',
-    ...because('S6', 'the latest proof is older than it may become'),
+    ...because('S6', 'a restore test is due'),
   };
 }
 

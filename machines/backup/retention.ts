@@ -80,8 +80,9 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
     return { verdicts, unchained: unchained.map(({ id }) => id), refusal: null };
   }
   const refusal =
-    `Nothing is removed (S6): ${withdrawn} of the ${entries.length} snapshots of lineage ` +
-    `${lineage} would go that the policy under which they were taken still keeps.`;
+    `Nothing is pruned (S6). The current policy would delete ${withdrawn} of the ` +
+    `${entries.length} snapshots of lineage ${lineage} earlier than the policy under which ` +
+    'they were taken.';
   return { verdicts: verdicts.map(keepAfterRefusal), unchained: [], refusal };
 }
 
@@ -98,19 +99,19 @@ function factsOf(request: RetentionRequest): LineageFacts {
   const stays = (entry: E2dEntry | undefined, reason: string) => {
     if (entry !== undefined && !always.has(entry)) always.set(entry, reason);
   };
-  stays(own[0], 'It is the newest of its lineage.');
-  stays(sound[0], 'It is the newest of its lineage that nothing is known to be wrong with.');
+  stays(own[0], 'Newest snapshot of its lineage.');
+  stays(sound[0], 'Newest snapshot of its lineage without a known defect.');
   const proven = own.find(({ proof }) => proof?.outcome === 'proven');
-  stays(proven, 'It is the newest of its lineage that was proven.');
+  stays(proven, 'Newest restore-tested snapshot of its lineage.');
   stays(
     own.find(({ id }) => id === newestVerifiedId),
-    'It is the newest of its lineage that was verified.',
+    'Newest verified snapshot of its lineage.',
   );
   const going = own.find(({ id }) => chained.has(id));
-  stays(going, 'It is the newest since which changes are stored.');
+  stays(going, 'Newest snapshot with a change log.');
   for (const { abandoned, since } of [...rollBacksIn(own), ...rollBacksIn(sound)]) {
-    stays(abandoned, 'It is the last one from before the cluster was rolled back.');
-    stays(since, 'It is the first one since the cluster was rolled back.');
+    stays(abandoned, 'Last snapshot before a rollback.');
+    stays(since, 'First snapshot after a rollback.');
   }
   return {
     entries: own,
@@ -175,18 +176,19 @@ function keptUnder(policy: RetentionPolicy, facts: LineageFacts): ReadonlyMap<E2
 function whyByAge(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFacts): string | null {
   const isWithin = (tierMs: number) => isYounger(entry, tierMs, facts);
   if (facts.chained.has(entry.id) && keepsChanges(entry, policy, facts)) {
-    return `The changes since it are kept for ${inWords(policy.hourlyMs)}.`;
+    return `Its change log is kept for ${inWords(policy.hourlyMs)}.`;
   }
   if (isWithin(policy.allMs)) {
     return facts.nowMs - takenAtMs(entry) <= policy.allMs
-      ? `All of the last ${inWords(policy.allMs)} are kept.`
-      : `Only its date says that it is older than ${inWords(policy.allMs)}.`;
+      ? `All snapshots of the last ${inWords(policy.allMs)} are kept.`
+      : `Its timestamp is older than ${inWords(policy.allMs)}, but newer snapshots do not ` +
+          'confirm that age yet.';
   }
   if (isWithin(policy.hourlyMs) && facts.firstOfHour.has(entry)) {
-    return `It is the first of its hour (${hourOf(entry)}), kept for ${inWords(policy.hourlyMs)}.`;
+    return `First snapshot of its hour (${hourOf(entry)}), kept for ${inWords(policy.hourlyMs)}.`;
   }
   if (isWithin(policy.dailyMs) && facts.firstOfDay.has(entry)) {
-    return `It is the first of its day (${dayOf(entry)}), kept for ${inWords(policy.dailyMs)}.`;
+    return `First snapshot of its day (${dayOf(entry)}), kept for ${inWords(policy.dailyMs)}.`;
   }
   return null;
 }
@@ -209,13 +211,13 @@ function isYounger(entry: E2dEntry, tierMs: number, { agesMs }: LineageFacts): b
 
 function whyDropped(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFacts): string {
   if (whyByAge(entry, policy, facts) !== null) {
-    return `There are ${policy.count} newer ones, and no more than that are kept.`;
+    return `Only the newest ${policy.count} snapshots are kept.`;
   }
   const isWithin = (tierMs: number) => isYounger(entry, tierMs, facts);
-  if (isWithin(policy.hourlyMs)) return `It is not the first of its hour (${hourOf(entry)}).`;
-  if (isWithin(policy.dailyMs)) return `It is not the first of its day (${dayOf(entry)}).`;
+  if (isWithin(policy.hourlyMs)) return `Not the first snapshot of its hour (${hourOf(entry)}).`;
+  if (isWithin(policy.dailyMs)) return `Not the first snapshot of its day (${dayOf(entry)}).`;
   const longestMs = Math.max(policy.allMs, policy.hourlyMs, policy.dailyMs);
-  return `It is older than ${inWords(longestMs)}.`;
+  return `Older than ${inWords(longestMs)}.`;
 }
 
 /**
@@ -234,10 +236,10 @@ function countPrunedEarly(facts: LineageFacts, kept: ReadonlyMap<E2dEntry, strin
 
 function keepAfterRefusal(verdict: Verdict): Verdict {
   if (verdict.keep) return verdict;
-  const reason = `It stays because the plan is refused; else: ${verdict.reason}`;
+  const reason = `Kept only because pruning was refused. ${verdict.reason}`;
   return { ...verdict, keep: true, reason };
 }
 
 const hourOf = (entry: E2dEntry): string =>
-  `${utcSeconds(takenAtMs(entry)).slice(0, 13).replace('T', ' ')} h UTC`;
+  `${utcSeconds(takenAtMs(entry)).slice(0, 13).replace('T', ' ')}:00 UTC`;
 const dayOf = (entry: E2dEntry): string => `${utcSeconds(takenAtMs(entry)).slice(0, 10)} UTC`;

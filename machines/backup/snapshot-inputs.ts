@@ -18,8 +18,8 @@ export function snapshotRequest(
     ...because(
       isFirst ? 'S5' : 'S6',
       isFirst
-        ? 'a new lineage begins with a snapshot of its own'
-        : 'this node tends the cluster, and the revision has moved since the last snapshot',
+        ? 'the restored cluster needs its first snapshot'
+        : 'this node is responsible for backups, and a snapshot is due',
     ),
   };
 }
@@ -30,7 +30,10 @@ export function lastSnapshotRequest(
 ): EffectInput<'takeSnapshot'> {
   return {
     ...snapshotRequest(context),
-    ...because('S6', 'quorum ends with this node, and nobody can take a snapshot after it'),
+    ...because(
+      'S6',
+      'the cluster loses quorum when this node stops, and no snapshot can be taken after that',
+    ),
   };
 }
 

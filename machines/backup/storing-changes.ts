@@ -34,13 +34,13 @@ export function storeChangesRequest({
 }: Pick<NodeContext, 'backup'>): NodeEffects['storeChanges']['input'] {
   return {
     snapshotId: backup.last?.id ?? '',
-    ...because('S6', 'what was written is safe only once it is in the store'),
+    ...because('S6', 'buffered changes are not backed up until they are uploaded'),
   };
 }
 
 /** Returns an update that changes only the given facts about the change log. */
-function withChangeFacts({ changes }: BackupContext, news: Partial<ChangeFacts>): BackupUpdate {
-  return { changes: { failures: 0, ...changes, ...news } };
+function withChangeFacts({ changes }: BackupContext, update: Partial<ChangeFacts>): BackupUpdate {
+  return { changes: { failures: 0, ...changes, ...update } };
 }
 
 /** Forgets the position, because the next watch may start from another full snapshot. */

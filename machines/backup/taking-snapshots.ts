@@ -116,7 +116,7 @@ export function nextSnapshotRequest(context: BackupContext): EffectInput<'takeSn
 export function pruneRequest({ identity }: BackupContext): EffectInput<'thinStore'> {
   return {
     lineage: identity.lineage ?? '',
-    ...because('S6', 'snapshots of this lineage have grown older'),
+    ...because('S6', 'old snapshots may have expired'),
   };
 }
 
@@ -140,8 +140,8 @@ export function recordSnapshotError(context: BackupContext, fault: Fault): Backu
 
 export function recordPruning(context: BackupContext, thinning: PruneResult): BackupUpdate {
   // After the backup store was full, only a successful snapshot resets the failure count.
-  const news = storeIsFull(context) ? {} : { failures: 0, fault: null };
-  return withSnapshotFacts(context, { thinning, thinnedAtMs: thinning.atMs, ...news });
+  const update = storeIsFull(context) ? {} : { failures: 0, fault: null };
+  return withSnapshotFacts(context, { thinning, thinnedAtMs: thinning.atMs, ...update });
 }
 
 /** A restore starts a new lineage, which has no snapshots yet (S5). */

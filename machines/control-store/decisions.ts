@@ -45,7 +45,7 @@ export function controlRequest({
   return {
     step: control?.step ?? { kind: 'mark' },
     lineage: identity.lineage ?? '',
-    ...because('S25', 'the control files of the store and the cluster differ'),
+    ...because('S25', 'the control files in the backup store do not match the cluster'),
   };
 }
 

@@ -93,16 +93,22 @@ function held(problem: string): ControlVerdict {
 function foreignControlFilesMessage(owner: string): string {
   const whose =
     owner === 'unreadable'
-      ? 'does not tell for which cluster they are'
-      : `says that they are for another cluster, of lineage ${owner}`;
-  return `e2d.owner.json beside them ${whose}: give this one a store of its own, or remove that file once the other cluster is gone for good`;
+      ? 'does not name a valid cluster'
+      : `assigns them to another cluster (lineage ${owner})`;
+  return (
+    `e2d.owner.json ${whose}. Give this cluster its own backup store, or delete that file if ` +
+    'the other cluster is permanently gone'
+  );
 }
 
 /** S2: a rollback of a running cluster must name the lineage that it discards. */
 function answerTo(command: ControlCommand, { lineage, refuse }: ControlledCluster): ControlStep {
   const { backup } = command;
   if (command.lineage === null) {
-    const why = `the cluster is alive, and would lose what lineage ${lineage} has written since (S2): "e2d restore ${backup}" on a node asks for your word, and "e2d ctl --lineage ${lineage} restore-backup ${backup}" gives it`;
+    const why =
+      `the cluster is running, and the restore would discard the writes of lineage ${lineage} ` +
+      `since that backup (S2). To confirm, run "e2d restore ${backup}" on a node, or ` +
+      `"e2d ctl --lineage ${lineage} restore-backup ${backup}"`;
     return { kind: 'refuse', command, why };
   }
   const order = { kind: 'goBack', snapshotId: backup, lineage: command.lineage } as const;
@@ -127,7 +133,8 @@ function judgeSpec(
     fields.filter((field) => sideOf(spec[field], agreed?.[field], own[field]) === side);
   if (of('both').length > 0) {
     return held(
-      `the file wants ${inWords(spec)}, and the cluster is to have ${inWords(own)}: which is meant, nobody has said since both were changed; have them say the same, by "e2d ctl configure-cluster" or "e2d cluster set"`,
+      `the cluster spec was changed both in the file (${inWords(spec)}) and in the cluster ` +
+        `(${inWords(own)}). Make them match with "e2d ctl configure-cluster" or "e2d cluster set"`,
     );
   }
   const changed = of('file');
@@ -153,14 +160,14 @@ function misfitOf(field: Field, { memberCount, etcdVersion }: ClusterSpec): stri
   if (field === 'memberCount') {
     return [1, 3, 5, 7].includes(memberCount)
       ? null
-      : `the file wants ${memberCount} members, and a cluster has 1, 3, 5 or 7`;
+      : `the file requests ${memberCount} members, but the size must be 1, 3, 5 or 7`;
   }
   return /^3\.\d+\.\d+$/.test(etcdVersion)
     ? null
-    : `the file wants etcd ${etcdVersion}, which is no version such as 3.6.14`;
+    : `the file requests etcd ${etcdVersion}, which is not a full version such as 3.6.14`;
 }
 
 function inWords({ memberCount, etcdVersion }: ClusterSpec): string {
   const members = memberCount === 1 ? '1 member' : `${memberCount} members`;
-  return etcdVersion === '' ? members : `${members} of etcd ${etcdVersion}`;
+  return etcdVersion === '' ? members : `${members}, etcd ${etcdVersion}`;
 }

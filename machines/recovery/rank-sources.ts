@@ -198,14 +198,14 @@ function survivorDataProblem(
   { status, problem, damage }: Survivor,
   clusterId: string | null,
 ): string | null {
-  if (status === null) return problem ?? 'it does not answer';
+  if (status === null) return problem ?? 'it is unreachable';
   if (clusterId !== null && status.clusterId !== clusterId) {
-    return `it is of cluster ${status.clusterId}`;
+    return `it belongs to cluster ${status.clusterId}`;
   }
   if (damage === 'unexplained') return 'etcd rejects it, although its files are readable';
   // A cluster that has served has written at least its cluster record.
   if (status.revision !== null && status.revision <= 1) return 'it has no data yet';
-  return status.isLearner ? 'it is a learner, and may have only a part of the data' : null;
+  return status.isLearner ? 'it is a learner, and its data may be incomplete' : null;
 }
 
 function whySourceIsUnusable(
@@ -215,9 +215,14 @@ function whySourceIsUnusable(
   if (source.kind === 'survivor') return survivorDataProblem(source.survivor, clusterId);
   const { snapshot } = source;
   if (snapshot.obstacle !== null) return snapshot.obstacle;
-  if (snapshot.revision === null) return 'its revision and lineage are not known beforehand';
-  if (snapshot.lineage !== lineage) return `it is of lineage ${snapshot.lineage ?? 'unknown'}`;
-  return snapshot.proof === 'failed' ? 'its latest proof failed' : null;
+  if (snapshot.revision === null)
+    return 'its revision and lineage are unknown until it is restored';
+  if (snapshot.lineage !== lineage)
+    return (
+      'it belongs to ' +
+      `${snapshot.lineage === null ? 'an unknown lineage' : `lineage ${snapshot.lineage}`}`
+    );
+  return snapshot.proof === 'failed' ? 'its last restore test failed' : null;
 }
 
 /**

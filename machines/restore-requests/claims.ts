@@ -50,6 +50,6 @@ export function withoutEtcdForCopy(
   return [
     ...(fetchedEtcd === version ? [] : [identity.name]),
     ...lacking.map(({ name }) => name),
-    ...(mates.length + 1 < identity.requiredSize ? ['a node that is away'] : []),
+    ...(mates.length + 1 < identity.requiredSize ? ['an unreachable node'] : []),
   ];
 }

@@ -67,12 +67,12 @@ export function claimRequest(context: RequestsContext): EffectInput<'vouchForOrd
       ...(snapshot === undefined ? {} : { snapshot }),
     },
     isOwn: false,
-    ...because('S2', `${claim?.name} says that this cluster is to go back: is there an order?`),
+    ...because('S2', `${claim?.name} announces a rollback, which the cluster must confirm`),
   };
 }
 
 export function discardRequest({ identity }: RequestsContext): EffectInput<'discardStaged'> {
-  return because('S4', `the cluster of lineage ${identity.lineage} does not go back any more`);
+  return because('S4', `the rollback of lineage ${identity.lineage} was cancelled`);
 }
 
 const mostRefused = 8;

@@ -24,9 +24,9 @@ export const requestView = [
 
 type RequestView = Pick<NodeContext, (typeof requestView)[number]>;
 
-const notSettled = 'this node is no settled voter of a cluster with quorum';
+const notSettled = 'this node is not yet a voter in a cluster with quorum';
 
-const allMustRun = 'to go back, every one of them must';
+const allMustRun = 'a rollback needs all of them';
 
 /** Some refusals also occur for a few seconds after the nodes have started. */
 export function mayPassAfterStart(refusal: string): boolean {
@@ -43,7 +43,7 @@ export function refuseRestoreRequest(
   const awaitObservedEffect =
     order.kind === 'rebuild' && lineage === null && lineageHere(context) !== null;
   if (plan !== null && !awaitObservedEffect)
-    return `this node is bound by plan ${plan.plan.id} already`;
+    return `this node has already agreed to plan ${plan.plan.id}`;
   switch (order.kind) {
     case 'approve':
       return refuseApproval(context, order);
@@ -63,26 +63,29 @@ function refuseCancellation(context: RequestView, order: OperatorRestoreRequest)
   if (order.lineage !== identity.lineage) return refuseLineage(context, order);
   const pinned = identity.plan;
   if (pinned !== null && pinned.stage !== 'acknowledged') {
-    return 'all nodes were ready, and the plan is being carried out';
+    return 'the plan is already committed, and is being carried out';
   }
   const isOwn = pinned === null || pinned.plan.coordinator === identity.nodeId;
   if (isOwn && context.order?.kind === 'goBack') return null;
-  const orderer = peers.find((peer) => proposesToReplace(peer, identity));
-  if (orderer !== undefined) {
-    return `the coordinator of the plan is here: run "e2d restore --call-off" on ${orderer.name}`;
+  const requester = peers.find((peer) => proposesToReplace(peer, identity));
+  if (requester !== undefined) {
+    return (
+      'only the coordinator of the plan can cancel it. Run "e2d restore --call-off" on ' +
+      `${requester.name}`
+    );
   }
   if (pinned === null) {
-    return 'there is nothing to call off, for this node has acknowledged no plan';
+    return 'there is nothing to cancel, because this node has not acknowledged a plan';
   }
   const coordinator = peers.find(({ nodeId }) => nodeId === pinned.plan.coordinator);
   if (coordinator?.liveness === 'alive' || pinned.plan.coordinator === identity.nodeId) {
-    return 'the coordinator of the plan is here: stop its e2d, which withdraws the order';
+    return 'the coordinator of the plan is still running. Stop its e2d to withdraw the request';
   }
   const launched = peers.find(
     ({ lineage, plan }) =>
       lineage === pinned.plan.id || (plan?.id === pinned.plan.id && plan.stage !== 'acknowledged'),
   );
-  return launched === undefined ? null : `${launched.name} has carried the plan out already`;
+  return launched === undefined ? null : `${launched.name} has already carried out the plan`;
 }
 
 function refuseApproval(
@@ -91,21 +94,21 @@ function refuseApproval(
 ): string | null {
   if (data.kind === 'unknown') return `this node may have data (S1): ${data.problem}`;
   if (data.kind === 'unreadable')
-    return 'this node has damaged data that has not been given up (S2)';
+    return 'this node has damaged data that has not been discarded (S2)';
   if (data.kind !== 'none') {
-    return 'this node has data, and data outranks every snapshot (S2)';
+    return 'this node has data, which takes precedence over any snapshot (S2)';
   }
   const isNamed = order.snapshotId !== null;
   const isAuto = store === 'snapshot' && settings.restorePolicy === 'auto';
   if (isAuto && decision?.kind !== 'ask' && decision?.rule !== 'S29' && !isNamed) {
     return (
-      'the restore policy is auto: as soon as all nodes are here, ' +
-      'the newest snapshot is restored'
+      'the restore policy is auto, so the newest snapshot is restored automatically when all ' +
+      'nodes are present'
     );
   }
   if (store === 'snapshot' || store === 'ambiguous') return null;
   if ((store === 'unreadable' || store === 'inDoubt') && isNamed) return null;
-  return `the store holds no snapshot that could be restored (${storeSentence ?? store})`;
+  return `the backup store has no restorable snapshot (${storeSentence ?? store})`;
 }
 
 function refuseRollback(context: RequestView, order: OperatorRestoreRequest): string | null {
@@ -118,10 +121,10 @@ function refuseRollback(context: RequestView, order: OperatorRestoreRequest): st
   const { requiredSize } = identity;
   const listed = votersOf(context.observation?.members ?? []).length;
   if (identity.wantedSize !== undefined || listed > requiredSize) {
-    const way = `"e2d cluster set --size ${requiredSize}" calls that off`;
+    const way = `run "e2d cluster set --size ${requiredSize}" to cancel it`;
     return (
-      `the cluster has ${listed} voters on its way from ${requiredSize} ` +
-      `to ${seatsOf(identity)}: wait for the end, or ${way}`
+      `the cluster is being resized from ${requiredSize} to ${seatsOf(identity)} members, and ` +
+      `has ${listed} voters now. Wait for the resize to finish, or ${way}`
     );
   }
   const mates = peers.filter(
@@ -137,32 +140,32 @@ function refuseRollback(context: RequestView, order: OperatorRestoreRequest): st
     .filter((member) => !mates.some((mate) => isNodeOfMember(mate, member)))
     .map(memberName);
   const missing = away.length === 0 ? '' : ` (missing: ${away.join(', ')})`;
-  return `${present} of ${requiredSize} nodes run${missing}: ${allMustRun}`;
+  return `${present} of ${requiredSize} nodes are running${missing}, and ${allMustRun}`;
 }
 
 function refuseCopying(context: RequestView, mates: readonly Peer[]): string | null {
   if (context.identity.wantedSettings !== undefined) {
-    return 'an earlier order for the etcd of all members is still carried out';
+    return 'an earlier change of the etcd version or settings is still in progress';
   }
   // Freeing space disarms alarms, including the one that blocks writes for a restore (S2).
-  if (writesAreRefused(context)) return 'the database is full: first there must be room in it';
+  if (writesAreRefused(context)) return 'the database is full. Free space in it first';
   const unable = mates.filter(({ copiesKeys }) => copiesKeys !== true).map(({ name }) => name);
   return unable.length === 0
     ? null
-    : `the e2d on ${unable.join(', ')} is too old to go on with copied keys: upgrade it first`;
+    : `e2d on ${unable.join(', ')} is too old to start from copied keys. Upgrade it first`;
 }
 
 function refuseRebuilding(context: RequestView, order: OperatorRestoreRequest): string | null {
   const unnamed = refuseLineage(context, order);
   if (unnamed !== null) return unnamed;
   if (quorumIsHeld(context)) {
-    return 'the cluster has quorum, and needs no rebuilding; "e2d restore" has it go back';
+    return 'the cluster has quorum, and needs no recovery. To roll it back, run "e2d restore"';
   }
   const check = checkOf(context.data);
   if (order.snapshotId === null && check?.damaged === 'database') return check.problem;
   const running = context.peers.filter(runsWithQuorum);
   if (running.length === 0) return refuseUnseenWrites(context, order);
-  return `${running.map(({ name }) => name).join(', ')} says that the cluster has quorum`;
+  return `the cluster has quorum, according to ${running.map(({ name }) => name).join(', ')}`;
 }
 
 /** An operator can only discard writes of this node that they were shown (S15). */
@@ -173,15 +176,12 @@ function refuseUnseenWrites(
   if (ownRevision === undefined || context.data.kind === 'none') return null;
   const revision = recoverableRevision(context);
   if (revision === undefined) {
-    return (
-      'how far the data of this node has come is not known now, ' +
-      'and it may have more than was shown'
-    );
+    return 'the revision of this node’s data is unknown now, and may be higher than the one shown';
   }
   if (revision <= ownRevision) return null;
   return (
-    `the data of this node has come to revision ${revision}, ` +
-    `and you were shown ${ownRevision}: run "e2d recover" again`
+    `this node’s data is now at revision ${revision}, but you were shown revision ` +
+    `${ownRevision}. Run "e2d recover" again`
   );
 }
 
@@ -196,9 +196,9 @@ function recoverableRevision(context: RequestView): number | undefined {
 
 function refuseLineage(context: RequestView, { lineage }: OperatorRestoreRequest): string | null {
   const here = lineageHere(context);
-  if (here === null) return 'this node belongs to no cluster yet';
+  if (here === null) return 'this node does not belong to a cluster yet';
   if (here === lineage) return null;
-  return `the cluster here is of lineage ${here}, and the order gives up ${lineage}`;
+  return `the request names lineage ${lineage}, but this cluster has lineage ${here}`;
 }
 
 /** Tells whether this node's path is a recovery from its own data, without a stored snapshot. */

@@ -133,7 +133,7 @@ function planSkipping(
   if (blocker !== undefined) {
     return blockedBy(blocker, isE2dEntry(entry) && revision !== null ? [{ entry, revision }] : []);
   }
-  const notes = newer.map(({ id, sentence }) => `Snapshot ${id} is passed over: ${sentence}`);
+  const notes = newer.map(({ id, sentence }) => `Skipped snapshot ${id}: ${sentence}`);
   return { ...plan, skipped, warnings: [...notes, ...plan.warnings] };
 }
 

@@ -30,7 +30,7 @@ export function planRestore(
   if (!isE2dEntry(entry)) {
     return refusal(
       'noSnapshot',
-      `Snapshot ${id} was taken by another tool, and has no changes after it.`,
+      `Snapshot ${id} was taken by another tool, and has no change log.`,
     );
   }
   if (request.kind === 'latest') return planEndOfHistory(entry, contents, requester);
@@ -68,6 +68,7 @@ function historyAt(
   if (rivals.length === 0) return history;
   return refusal(
     'ambiguous',
-    `Cannot restore ${what}: the cluster may have been lineage ${history.lineage} or ${rivals.join(' or ')} then.`,
+    `Cannot restore ${what}: at that point, the cluster may have been lineage ` +
+      `${history.lineage} or ${rivals.join(' or ')}.`,
   );
 }

@@ -16,7 +16,7 @@ export function ambiguous(lineages: readonly string[]): Refusal {
   const names = lineages.join(', ');
   return refusal(
     'ambiguous',
-    `The backup store holds several lineages that could be meant: ${names}.`,
+    `Cannot tell which lineage to restore. The backup store holds several: ${names}.`,
   );
 }
 

@@ -16,7 +16,10 @@ function planOf({ planStep, identity }: RestoreContext): BootstrapPlan {
 export function dropPlanRequest({ identity }: RestoreContext): EffectInput<'writeIdentity'> {
   return {
     identity: { ...identity, plan: null },
-    ...because('S4', `plan ${identity.plan?.plan.id} came true here, and its data is lost`),
+    ...because(
+      'S4',
+      `plan ${identity.plan?.plan.id} was completed on this node, but its data has been lost since`,
+    ),
   };
 }
 
@@ -31,7 +34,7 @@ export function lastBackupRequest(context: RestoreContext): EffectInput<'takeSna
     clusterId: identity.clusterId,
     requiredSize: identity.requiredSize,
     ...knownMachines(context),
-    ...because('S2', 'what the cluster holds now must be there to come back to'),
+    ...because('S2', 'the current data must be backed up before the rollback discards it'),
   };
 }
 
@@ -52,10 +55,10 @@ export function fetchRequest(context: RestoreContext): EffectInput<'fetchAhead'>
 
 export function stageRequest(context: RestoreContext): EffectInput<'stageSnapshot'> {
   const plan = planOf(context);
-  const next = context.identity.plan === null ? 'is acknowledged' : 'goes on';
+  const next = context.identity.plan === null ? 'acknowledging' : 'continuing';
   return {
     plan,
-    ...because('S4', `plan ${plan.id} ${next} only once its snapshot is restored here`),
+    ...because('S4', `this node must stage the snapshot before ${next} plan ${plan.id}`),
   };
 }
 
@@ -65,7 +68,7 @@ export function withdrawalRequest({
 }: RestoreContext): EffectInput<'writeIdentity'> {
   return {
     identity: { ...identity, plan: null },
-    ...because('S4', `what this node proposed cannot be restored: ${error?.message}`),
+    ...because('S4', `the snapshot that this node proposed cannot be restored: ${error?.message}`),
   };
 }
 
@@ -76,7 +79,7 @@ export function confirmationRequest(context: RestoreContext): EffectInput<'vouch
     isOwn: plan.coordinator === context.identity.nodeId,
     ...because(
       'S2',
-      `the cluster of lineage ${plan.snapshot?.replaces} must hold the order itself`,
+      `the running cluster (lineage ${plan.snapshot?.replaces}) must confirm the restore request`,
     ),
   };
 }
@@ -91,11 +94,23 @@ export function lossRequest({
   const claim = shutdown &&
     snapshot && { takeover: { shutdown, nodes, revision: snapshot.revision } };
   return plan?.plan.snapshot?.isRebuild
-    ? { pid, hasServed, ...because('S15', 'what has quorum is not rebuilt') }
-    : { pid, hasServed, formerMembers, ...claim, ...because('S2', 'data outranks a snapshot') };
+    ? { pid, hasServed, ...because('S15', 'a cluster that has quorum must not be rebuilt') }
+    : {
+        pid,
+        hasServed,
+        formerMembers,
+        ...claim,
+        ...because(
+          'S2',
+          'a snapshot must not be restored if an old member has returned with its data',
+        ),
+      };
 }
 
 export function installRequest({ identity }: RestoreContext): EffectInput<'installSnapshot'> {
   const plan = identity.plan?.plan ?? noPlan;
-  return { plan, ...because('S4', `plan ${plan.id} is committed, and its snapshot is ready here`) };
+  return {
+    plan,
+    ...because('S4', `plan ${plan.id} is committed, and its snapshot is staged on this node`),
+  };
 }

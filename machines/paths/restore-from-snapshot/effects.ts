@@ -36,7 +36,7 @@ export const restoreActors = {
   ),
   discardStaged: effect('Deletes the staged data of a restore that will not take place.'),
   vouchForOrder: effect<PlanToConfirm, { readonly planId: string }>(
-    'Writes a rollback request to the running cluster, or checks that it is there.',
+    'Writes a rollback request to the running cluster, or checks that the cluster has it.',
   ),
   /**
    * For a rebuild, it fails if this node's etcd has quorum after all or gives no clear answer

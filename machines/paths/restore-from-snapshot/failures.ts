@@ -17,7 +17,7 @@ const onEtcdEnded = {
       type: 'recordRestoreError',
       params: ({ event }: { readonly event: Extract<NodeEvent, { type: 'etcd.exited' }> }) => ({
         code: 'etcd-ended',
-        message: `etcd has ended: ${event.reason.sentence}`,
+        message: `etcd exited: ${event.reason.sentence}`,
       }),
     },
     'send etcd.stopped',

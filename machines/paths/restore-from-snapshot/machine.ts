@@ -58,7 +58,8 @@ const active = restoreSetup.createStateConfig({
       },
     },
     equipping: {
-      description: 'Each node downloads the etcd version to copy the keys for. Writes continue.',
+      description:
+        'Each node downloads the target etcd version before the keys are copied. Writes continue.',
       invoke: [
         watchServingEtcd,
         {
@@ -303,7 +304,7 @@ const active = restoreSetup.createStateConfig({
         src: 'stopEtcd',
         input: ({ context }) => ({
           graceMs: context.settings.stopGraceMs,
-          ...because('S4', 'all nodes of the plan have the snapshot ready, and it is committed'),
+          ...because('S4', 'all nodes have staged the snapshot, and the plan is committed'),
         }),
         onDone: { target: 'installing', actions: 'send etcd.stopped' },
         onError: onCommittedFailed,

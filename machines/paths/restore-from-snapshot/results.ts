@@ -38,7 +38,7 @@ export function recordRestoreError(context: RestoreContext, fault: Fault): Resto
 /** Ends the request and reports why, so that it cannot run unexpectedly hours later (S2). */
 export function failForOtherNodes(context: RestoreContext): RestoreUpdate {
   const names = unableToGoBack(context).map(({ name }) => name);
-  const text = `${names.join(' and ')} cannot get the snapshot ready: "e2d status" there says why`;
+  const text = `${names.join(' and ')} cannot prepare the snapshot. Run "e2d status" there for the cause`;
   return recordRestoreError(context, { code: 'E2D_RESTORE_FAILED', message: text });
 }
 
@@ -46,7 +46,7 @@ export function failForOtherNodes(context: RestoreContext): RestoreUpdate {
 export function failForMissingBinary(context: RestoreContext): RestoreUpdate {
   const names = withoutEtcdForCopy(context).join(' and ');
   const version = context.order?.etcdVersion;
-  const text = `${names} cannot get etcd ${version}: "e2d status" there says why`;
+  const text = `${names} cannot download etcd ${version}. Run "e2d status" there for the cause`;
   return recordRestoreError(context, { code: 'E2D_RESTORE_FAILED', message: text });
 }
 
