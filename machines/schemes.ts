@@ -66,7 +66,9 @@ export function refuseOtherScheme(
   const are = others.length === 1 ? 'is' : 'are';
   return {
     rule: 'S13',
-    sentence: `${names} of the cluster ${are} reached over ${schemeOf(first)} only, and this node over ${schemeOf(peerUrl)}: it does not join them`,
+    sentence:
+      `this node cannot join, because it uses ${schemeOf(peerUrl)} and ${names} ${are} ` +
+      `reachable only over ${schemeOf(first)}`,
     ...advise(
       isSecure(peerUrl)
         ? takeAction(

@@ -47,7 +47,10 @@ export function renewalRequest({
   const roles = certificates.reading?.due ?? [];
   return {
     roles,
-    ...because('S18', `two thirds of the life of ${roles.join(' and ')} are over`),
+    ...because(
+      'S18',
+      `two thirds of the certificate lifetime have passed for ${roles.join(' and ')}`,
+    ),
   };
 }
 
@@ -57,26 +60,23 @@ export function rotationRequest({
   const work = certificates.reading?.rotation?.work ?? 'trust-both';
   return {
     work,
-    ...because(
-      'S14',
-      `the authority of the cluster is changed, and this node is to ${words[work]}`,
-    ),
+    ...because('S14', `a CA rotation is in progress, and this node must ${words[work]}`),
   };
 }
 
 const words: Readonly<Record<RotationWork, string>> = {
-  'trust-both': 'trust the old one and the new one',
-  'take-certificates': 'take its certificates of the new one',
-  'drop-old': 'trust the old one no longer',
-  'drop-new': 'go back to the old one',
+  'trust-both': 'trust both the old and the new CA',
+  'take-certificates': 'switch to certificates from the new CA',
+  'drop-old': 'stop trusting the old CA',
+  'drop-new': 'return to the old CA',
 };
 
 /** Returns an update that changes only the given facts about certificates. */
 function known(
   { certificates }: CertificatesContext,
-  news: Partial<CertificateFacts['certificates']>,
+  update: Partial<CertificateFacts['certificates']>,
 ): CertificatesUpdate {
-  return { certificates: { ...certificates, ...news } };
+  return { certificates: { ...certificates, ...update } };
 }
 
 export function recordCertificates(

@@ -106,17 +106,17 @@ export function spaceRequest(context: DefragContext): EffectInput<'freeSpace'> {
   return {
     ...ownRequest(context),
     absentIds: longUnreachable(context),
-    ...because('S14', 'the database has reached its quota, and etcd refuses every write'),
+    ...because('S14', 'the database has reached its quota, and etcd rejects all writes'),
   };
 }
 
 export const readmissionRequest: EffectInput<'readmitClients'> = because(
   'S18',
-  'clients were shut out for a restore that has come to nothing',
+  'writes are still blocked for a restore that was abandoned',
 );
 
 export function estimateRequest(_: DefragContext): EffectInput<'weighDefragmentation'> {
-  return because('S14', 'much of a database is free, and takes up its disk and its quota');
+  return because('S14', 'a fragmented database wastes disk space and quota');
 }
 
 export function defragmentationRequest(context: DefragContext): EffectInput<'defragment'> {
@@ -126,7 +126,10 @@ export function defragmentationRequest(context: DefragContext): EffectInput<'def
     ...ownRequest(context),
     memberIds: databases.map(({ memberId }) => memberId),
     maxStallMs: settings.defragMaxStallMs ?? 0,
-    ...because('S14', 'most of these databases is free, and no member would stall for long'),
+    ...because(
+      'S14',
+      'these databases are mostly free space, and each member will be unavailable only briefly',
+    ),
   };
 }
 

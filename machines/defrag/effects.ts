@@ -12,7 +12,7 @@ export const defragActors = {
     },
     SpaceOutcome
   >('Compacts a full database, defragments one member at a time, and disarms the alarm.', {
-    words: () => 'made room in the database, which is full',
+    words: () => 'freed space in the full database',
   }),
   readmitClients: effect('Allows writes again after a restore blocked them and was abandoned.'),
   weighDefragmentation: effect<unknown, readonly MemberDatabase[]>(

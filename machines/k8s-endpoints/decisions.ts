@@ -65,6 +65,6 @@ export function endpointsRequest(context: EndpointsContext): EffectInput<'publis
     lineage: identity.lineage ?? '',
     ancestors: ancestorsOf(identity).map(({ lineage }) => lineage),
     endpoints: endpoints ?? [],
-    ...because('S24', 'clients are to find the members that answer now'),
+    ...because('S24', 'clients need the current endpoints of the healthy members'),
   };
 }

@@ -28,7 +28,9 @@ function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member)
     return {
       kind: 'wait',
       rule: 'S12',
-      reason: `member ${memberName(entry)} is listed at this node's peer URL, and has its data on ${node.name}, which is at ${node.peerUrl} now: it is listed there first`,
+      reason:
+        `member ${memberName(entry)} is listed at this node's peer URL, but its data is now on ` +
+        `${node.name} at ${node.peerUrl}. Waiting for the member list to be updated`,
       facts: cited,
     };
   }
@@ -36,7 +38,9 @@ function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member)
     return {
       kind: 'ask',
       rule: 'S12',
-      reason: `member ${memberName(entry)} answers, and is listed at this node's own peer URL ${facts.identity.peerUrl}: two nodes claim one address`,
+      reason:
+        `two nodes use the peer URL ${facts.identity.peerUrl}: this node, and the running ` +
+        `member ${memberName(entry)}`,
       ...advise(
         takeAction('stop-node', 'Stop the other node that uses this address.'),
         takeAction('change-flags', 'Or restart this node with another --host or --peer-addr.'),
@@ -50,7 +54,9 @@ function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member)
       path: 'join',
       isAdmitted: true,
       rule: 'S18',
-      reason: `the cluster has added this node as learner ${memberName(entry)}, which has not started yet: it starts`,
+      reason:
+        `the cluster has already added this node as learner ${memberName(entry)}. Starting its ` +
+        'etcd',
       facts: cited,
     };
   }
@@ -58,7 +64,10 @@ function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member)
     return {
       kind: 'wait',
       rule: 'S12',
-      reason: `member ${memberName(entry)} is listed at this node's peer URL, and nothing here tells that it was this machine: it may come back at another address, and is replaced only once it has been gone for the health-check time-out`,
+      reason:
+        `member ${memberName(entry)} is listed at this node's peer URL, but may have run on ` +
+        'another machine and could return at a new address. It is replaced only after it has ' +
+        'been unreachable for the health-check timeout',
       facts: cited,
     };
   }
@@ -66,7 +75,9 @@ function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member)
     kind: 'act',
     path: 'remove-dead-then-rejoin',
     rule: 'S12',
-    reason: `member ${memberName(entry)} has this node's peer URL but its data ${stateOfData(facts)} and it does not answer: it is removed, and this node joins in its place`,
+    reason:
+      `member ${memberName(entry)} at this node's peer URL is unreachable, and its data ` +
+      `${stateOfData(facts)}. Removing that member and joining in its place`,
     facts: cited,
   };
 }
@@ -92,8 +103,8 @@ export function nameOfUnnamed(nodeId: string): string {
 
 function stateOfData({ data }: LifecycleFacts): string {
   return data.kind === 'unreadable'
-    ? `cannot be used (${data.problem.replace(/\.$/, '')})`
-    : 'is not here';
+    ? `is unusable (${data.problem.replace(/\.$/, '')})`
+    : 'is missing';
 }
 
 /**
@@ -113,7 +124,7 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
     return {
       kind: 'wait',
       rule: 'S25',
-      reason: 'this node was told to leave the cluster, and stands by',
+      reason: 'this node was asked to leave the cluster, and is on standby',
       remedies: [runCommand(['node', 'return', facts.identity.name], { when: 'To let it rejoin' })],
       facts: cite(facts, { members: answer.members.length }),
     };
@@ -121,10 +132,13 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
   const seats = seatsOf(sizeOfCluster(answer, facts.peers) ?? facts.identity);
   const cited = cite(facts, { members: answer.members.length, seats });
   if (answer.members.length >= seats) {
+    const growth = `. To grow the cluster, run "e2d cluster set --size ${seats + 2}"`;
     return {
       kind: 'wait',
       rule: 'S11',
-      reason: `the cluster has all of its ${seats} members: this node stands by until one of them is removed${seats < 7 ? `, or "e2d cluster set --size ${seats + 2}" makes room` : ''}`,
+      reason:
+        `the cluster already has all ${seats} members. This node is on standby until a member ` +
+        `is removed${seats < 7 ? growth : ''}`,
       facts: cited,
     };
   }
@@ -133,7 +147,9 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
     return {
       kind: 'ask',
       rule: 'S7',
-      reason: `the cluster has a member ${namesake.name} already, at ${namesake.peerUrls.join(', ')}, and etcd starts no second one of that name`,
+      reason:
+        `the cluster already has a member named ${namesake.name} at ` +
+        `${namesake.peerUrls.join(', ')}, and member names must be unique`,
       ...advise(takeAction('change-flags', 'Restart this node with a different --name.')),
       facts: cited,
     };
@@ -142,7 +158,7 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
     return {
       kind: 'wait',
       rule: 'S13',
-      reason: 'another member is being added, and there is never a second learner',
+      reason: 'another member is joining, and only one learner is allowed at a time',
       facts: cited,
     };
   }
@@ -153,7 +169,9 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
     return {
       kind: 'wait',
       rule: 'S13',
-      reason: `member ${memberName(silent)} does not answer, and etcd adds nobody beside it: this node stands by until that one is back, or takes its place`,
+      reason:
+        `member ${memberName(silent)} is unreachable, so etcd accepts no new members. This ` +
+        'node is on standby until that member returns or can be replaced',
       facts: cited,
     };
   }
@@ -161,7 +179,9 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
     kind: 'act',
     path: 'join',
     rule: 'S13',
-    reason: `the cluster has ${answer.members.length} of ${seats} members, none at this node's peer URL: it joins as a learner`,
+    reason:
+      `the cluster has ${answer.members.length} of ${seats} members, and none at this node's ` +
+      'peer URL. Joining as a learner',
     facts: cited,
   };
 }

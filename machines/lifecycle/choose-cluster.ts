@@ -75,7 +75,9 @@ export function waitForAllClusters(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'wait',
     rule: 'S22',
-    reason: `cluster ${candidate} answers, but that of ${namesOf(others)} does not yet, and this node may be of either: it waits for an answer`,
+    reason:
+      `this node may belong to cluster ${candidate} or to the cluster of ${namesOf(others)}. ` +
+      'Waiting for the second cluster to answer',
     remedies: [
       takeAction('change-flags', 'If it never answers, give each cluster its own gossip key.'),
     ],
@@ -110,7 +112,10 @@ export function waitForOwnCluster(
   return {
     kind: 'wait',
     rule: 'S22',
-    reason: `cluster ${clusterId} answers, but this machine was last a member of cluster ${lost.clusterId}, which is without quorum, with its data on ${names}: it waits for that one`,
+    reason:
+      `cluster ${clusterId} is reachable, but this machine was last a member of cluster ` +
+      `${lost.clusterId}. Waiting for that cluster, which has no quorum but still has data on ` +
+      `${names}`,
     remedies: [
       runCommand(['recover'], {
         when: 'If its quorum does not return',

@@ -59,7 +59,7 @@ export function silentSince(missing: string, shutdownNumber: number): string {
 }
 
 interface Missing {
-  /** A clause that says that all required nodes are here. */
+  /** A clause that says that all required nodes are present and have no data. */
   readonly everyone: string;
   /** The names and addresses of the old members. */
   readonly missing: string;
@@ -78,7 +78,9 @@ export function restoreAfterShutdown(
     kind: 'act',
     path: 'restore-from-snapshot',
     rule: 'S29',
-    reason: `${everyone} and none has data. The cluster shut down cleanly at revision ${shutdown.revision}, and no old member has answered for --health-check-timeout`,
+    reason:
+      `${everyone}. The cluster shut down cleanly at revision ${shutdown.revision}, and no old ` +
+      'member has answered for --health-check-timeout',
     facts: cited,
   };
 }
@@ -93,18 +95,23 @@ export function waitForMissing(
     return {
       kind: 'wait',
       rule: 'S29',
-      reason: `${everyone} and none has data. The cluster shut down cleanly at revision ${shutdown.revision}. It is restored automatically once its old members (${missing}) have not answered for --health-check-timeout`,
+      reason:
+        `${everyone}. The cluster shut down cleanly at revision ${shutdown.revision}. It is ` +
+        `restored automatically once its old members (${missing}) have not answered for ` +
+        '--health-check-timeout',
       facts: { ...cited, shutdown: shutdown.number },
     };
   }
   const { claimedBy } = facts.origin?.shutdown ?? {};
   const claimed = claimedBy
-    ? `. Other new machines (${listed(claimedBy)}) began to restore it, and may have newer data`
+    ? `. Other new machines (${listed(claimedBy)}) have begun a restore, and may have newer data`
     : '';
   return {
     kind: 'ask',
     rule: 'S2',
-    reason: `${everyone} and none has data, but ${missing} of the cluster that the snapshot is of may still have its data${claimed}`,
+    reason:
+      `${everyone}, but missing members of the backed-up cluster may still have data: ` +
+      `${missing}${claimed}`,
     ...advise(
       takeAction('start-members', 'Start the missing machines.'),
       runCommand(['restore', 'latest'], { when: 'If their data is permanently lost' }),

@@ -6,7 +6,7 @@ import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 export function decideBrokenData(facts: LifecycleFacts): Decision | null {
   const { data } = facts;
   if (data.kind !== 'unreadable') return null;
-  const cause = `the data here cannot be read (${data.problem.replace(/\.$/, '')})`;
+  const cause = `this node's data is unreadable (${data.problem.replace(/\.$/, '')})`;
   return (
     decideOnDamage(facts, cause) ?? {
       kind: 'wait',
@@ -22,8 +22,8 @@ export function decideOnDamage(facts: LifecycleFacts, cause: string): Decision |
   const found = adviseOnDamage(facts);
   if (found === null) return null;
   const { advice, isPermanent } = found;
-  const told = { rule: 'S2', reason: `${cause}. ${found.reason}`, facts: cite(facts) } as const;
-  if (advice === null) return { kind: 'wait', ...told };
-  if (!isPermanent) return { kind: 'wait', ...told, remedies: advice.remedies };
-  return { kind: facts.data.kind === 'unreadable' ? 'ask' : 'wait', ...told, ...advice };
+  const common = { rule: 'S2', reason: `${cause}. ${found.reason}`, facts: cite(facts) } as const;
+  if (advice === null) return { kind: 'wait', ...common };
+  if (!isPermanent) return { kind: 'wait', ...common, remedies: advice.remedies };
+  return { kind: facts.data.kind === 'unreadable' ? 'ask' : 'wait', ...common, ...advice };
 }

@@ -43,7 +43,7 @@ export function resumeRestore(facts: LifecycleFacts): Decision | null {
     kind: 'act',
     path: 'restore-from-snapshot',
     rule: 'S4',
-    reason: `this node has ${plan.stage} plan ${plan.plan.id} to ${work}, and goes on with it`,
+    reason: `resuming plan ${plan.plan.id} to ${work}, which this node has already ${plan.stage}`,
     facts: cite(facts, { planId: plan.plan.id, snapshot: plan.plan.snapshot.id }),
   };
 }
@@ -57,23 +57,25 @@ export function followRestoreRequest(facts: LifecycleFacts): Decision | null {
   if (identity.plan !== null) return null;
   if (order === null || order.kind === 'approve' || order.kind === 'callOff') {
     if (!isCalledBack(facts)) return null;
-    const orderer = peers.find(({ plan }) => plan?.id === vouchedPlan && plan?.proposal);
-    return restoreOnRequest(facts, 'S2', `${orderer?.name} was told to have the cluster go back`);
+    const requester = peers.find(({ plan }) => plan?.id === vouchedPlan && plan?.proposal);
+    return restoreOnRequest(facts, 'S2', `a rollback was requested on ${requester?.name}`);
   }
   if (order.kind === 'rebuild' && rebuiltElsewhere(facts) !== undefined) return null;
   return order.kind === 'goBack'
-    ? restoreOnRequest(facts, 'S2', 'an operator has the cluster go back')
-    : restoreOnRequest(facts, 'S15', 'an operator has the cluster built anew from this node');
+    ? restoreOnRequest(facts, 'S2', 'an operator requested a rollback')
+    : restoreOnRequest(facts, 'S15', 'an operator requested a recovery on this node');
 }
 
-function restoreOnRequest(facts: LifecycleFacts, rule: 'S2' | 'S15', told: string): Decision {
+function restoreOnRequest(facts: LifecycleFacts, rule: 'S2' | 'S15', request: string): Decision {
   const isOwn = facts.order?.kind === 'rebuild' && facts.order.snapshotId === null;
-  const lost = isOwn ? 'beyond the data of this node' : 'after the snapshot';
+  const lost = isOwn ? "that are not in this node's data" : 'after the restore point';
   return {
     kind: 'act',
     path: 'restore-from-snapshot',
     rule,
-    reason: `${told}, and gives up what lineage ${facts.order?.lineage ?? facts.identity.lineage} wrote ${lost}`,
+    reason:
+      `${request}. This discards the writes of lineage ` +
+      `${facts.order?.lineage ?? facts.identity.lineage} ${lost}`,
     facts: cite(facts, { lineage: facts.identity.lineage }),
   };
 }
@@ -114,7 +116,9 @@ function askAboutStores(facts: LifecycleFacts, everyone: string): Decision | nul
   return {
     kind: 'ask',
     rule: 'S4',
-    reason: `${everyone} and none has data, but they look for snapshots in different places: ${facts.storeUrl} here, ${others.map(({ name, storeUrl }) => `${storeUrl} on ${name}`).join(', ')}`,
+    reason:
+      `${everyone}, but they use different backup stores: ${facts.storeUrl} on this node, ` +
+      `${others.map(({ name, storeUrl }) => `${storeUrl} on ${name}`).join(', ')}`,
     ...advise(
       takeAction(
         'change-flags',
@@ -133,7 +137,9 @@ function askAboutSharing(facts: LifecycleFacts, everyone: string): Decision | nu
   return {
     kind: 'ask',
     rule: 'S4',
-    reason: `${everyone} and none has data, and the store ${facts.storeUrl} holds snapshots as this node sees it, but is empty on ${names}: it is not the same place on all machines`,
+    reason:
+      `${everyone}, but the backup store ${facts.storeUrl} is not shared. It has snapshots on ` +
+      `this node and is empty on ${names}`,
     ...advise(
       takeAction(
         'repair-backup-store',
@@ -155,25 +161,29 @@ function askAboutContents(facts: LifecycleFacts, everyone: string): Decision | n
   const cited = cite(facts, { present: presentNodes(facts) });
   const unread = others.filter((peer) => peer.storeContent === undefined);
   if (unread.length > 0) {
-    const reason = `${everyone} and none has data, and the snapshot store is still to be read by ${namesOf(unread)}`;
+    const reason = `${everyone}. Waiting for ${namesOf(unread)} to read the backup store`;
     return { kind: 'wait', rule: 'S1', reason, facts: cited };
   }
   const differing = others.filter((peer) => peer.storeContent !== storeContent);
   if (differing.length === 0) return null;
   const host = differing.find((peer) => invites(peer, facts));
   if (host !== undefined) {
-    const reason = `${everyone} and none has data, and the snapshot store has changed since ${host.name} read it to propose a restore: it is to look again`;
+    const reason =
+      `${everyone}. The backup store has changed since ${host.name} proposed a restore. ` +
+      'Waiting for that node to read it again';
     return { kind: 'wait', rule: 'S1', reason, facts: cited };
   }
-  const found = `${everyone} and none has data, and ${storeUrl} holds other snapshots here than on ${namesOf(differing)}`;
+  const found =
+    `${everyone}, but this node and ${namesOf(differing)} see different snapshots in ` +
+    `${storeUrl}`;
   if (!facts.storesDiffer) {
-    const reason = `${found}: all look again, for somebody may be writing there`;
+    const reason = `${found}. Checking again, in case an upload is in progress`;
     return { kind: 'wait', rule: 'S1', reason, facts: { ...cited, isCompared: true } };
   }
   return {
     kind: 'ask',
     rule: 'S4',
-    reason: `${found}: it is not the same place on all machines`,
+    reason: `${found}. The backup store is not shared by all machines`,
     ...advise(
       takeAction(
         'repair-backup-store',
@@ -194,12 +204,12 @@ function askAboutNewest(facts: LifecycleFacts, everyone: string): Decision | nul
   if (facts.store !== 'inDoubt' && doubters.length === 0) return null;
   const doubt =
     facts.store === 'inDoubt'
-      ? (facts.storeSentence ?? 'the newest snapshot is missed')
-      : `${namesOf(doubters)} knows of a newer snapshot than can be read in the store now`;
+      ? (facts.storeSentence ?? 'the newest snapshot is missing')
+      : `a newer snapshot, known to ${namesOf(doubters)}, cannot be read from the backup store`;
   return {
     kind: 'ask',
     rule: 'S1',
-    reason: `${everyone} and none has data, but ${doubt}`,
+    reason: `${everyone}, but ${doubt}`,
     ...advise(
       takeAction(
         'repair-backup-store',
@@ -219,7 +229,10 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
   const { store, order, restorePolicy } = facts;
   const cited = cite(facts, { present: presentNodes(facts) });
   const host = facts.peers.find((peer) => invites(peer, facts));
-  const told = order?.kind === 'approve' ? 'an operator approved it' : `${host?.name} proposes it`;
+  const request =
+    order?.kind === 'approve'
+      ? 'an operator approved the restore'
+      : `${host?.name} proposes the restore`;
   const isTold = order?.kind === 'approve' || host !== undefined;
   // The node that proposes a restore has checked the snapshot's voters, but may not know of others.
   const named = (facts.origin?.voters ?? []).map(({ id }) => id);
@@ -243,7 +256,9 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
       kind: 'act',
       path: 'restore-from-snapshot',
       rule: 'S4',
-      reason: `${everyone}, none has data, and the store holds a snapshot${isTold ? `; ${told}` : ' of the cluster'}`,
+      reason:
+        `${everyone}. The backup store has a ` +
+        `snapshot${isTold ? `, and ${request}` : ' of the cluster'}`,
       facts: cited,
     };
   }
@@ -251,7 +266,9 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
     return {
       kind: 'ask',
       rule: 'S6',
-      reason: `${everyone}, none has data, and the store holds snapshots of several lineages, of which none continues the other`,
+      reason:
+        `${everyone}. The backup store has snapshots of several lineages, and e2d cannot tell ` +
+        'which to restore',
       ...advise(
         takeAction(
           'choose-backup',
@@ -264,7 +281,7 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
   return {
     kind: 'ask',
     rule: 'S4',
-    reason: `${everyone}, none has data, and the store holds a snapshot; the restore policy is manual`,
+    reason: `${everyone}. The backup store has a snapshot, but the restore policy is manual`,
     ...advise(
       runCommand(['restore', 'latest']),
       takeAction(

@@ -85,7 +85,7 @@ function decideWithData(facts: LifecycleFacts): Decision {
       kind: 'act',
       path: 'restart-existing',
       rule: 'S16',
-      reason: `etcd is running already as process ${adoptedPid} on this data dir, and is adopted`,
+      reason: `adopting etcd (PID ${adoptedPid}), which is already running on this data directory`,
       facts: cite(facts, { adoptedPid }),
     };
   }
@@ -104,8 +104,7 @@ function decideWithData(facts: LifecycleFacts): Decision {
     return {
       kind: 'wait',
       rule: 'S1',
-      reason:
-        'etcd says that its member was removed: this node waits until the cluster itself confirms it',
+      reason: 'etcd reports that its member was removed. Waiting for the cluster to confirm that',
       ...(certificates && advise(certificates)),
       facts: cite(facts),
     };
@@ -128,8 +127,9 @@ function decideWithData(facts: LifecycleFacts): Decision {
 function restartReason({ data }: LifecycleFacts): string {
   const lacking = describeOlderCopy(data);
   return lacking === null
-    ? 'this node has its data, so it restarts from it'
-    : `${lacking}, and no node has more: it restarts from that; only snapshots may hold the rest`;
+    ? 'this node has data, and restarts from it'
+    : `${lacking}. No node has newer data, so this node restarts from the copy. Only a ` +
+        'snapshot may have the missing writes';
 }
 
 /** S23: checks the etcd version against the local data and against the running members. */
@@ -156,9 +156,9 @@ function rejoinAfterRemoval(facts: LifecycleFacts, answer: Answering): Decision 
   const id = identity.memberId;
   const isOrdered = leftByOrder({ id }, identity) || isToLeave({ id }, answer.record ?? identity);
   const how = isOrdered
-    ? 'left the cluster by an operator’s order'
+    ? 'left the cluster at an operator’s request'
     : 'was removed from the cluster';
-  const removed = `member ${id ?? 'of this node'} ${how}`;
+  const removed = `${id === null ? 'this node’s member' : `member ${id}`} ${how}`;
   const decision = decideAdmission(facts, answer);
   if (decision.kind !== 'act') {
     return { ...decision, reason: `${removed}; ${decision.reason}` };
@@ -169,7 +169,7 @@ function rejoinAfterRemoval(facts: LifecycleFacts, answer: Answering): Decision 
     path: 'join',
     moveAside: 'removed',
     rule: 'S3',
-    reason: `${removed}: its data is moved aside, and it joins again`,
+    reason: `${removed}. Its data is moved aside, and this node rejoins`,
     facts: decision.facts,
   };
 }
@@ -186,20 +186,23 @@ function decideWithReachableCluster(facts: LifecycleFacts, answer: Answering): D
   if (lost === undefined || lost === answer.clusterId) return decision;
   return {
     ...decision,
-    reason: `${decision.reason}; it was last a member of cluster ${lost}, and what only that one took is not in cluster ${answer.clusterId}: "e2d snapshot list" shows what is left of it`,
+    reason:
+      `${decision.reason}. This node was last a member of cluster ${lost}, and writes made ` +
+      `only there are not in cluster ${answer.clusterId}. Run "e2d snapshot list" to see its ` +
+      'remaining backups',
   };
 }
 
 /** S22: a node never guesses which cluster to join. */
 function askWhichCluster(facts: LifecycleFacts, clusters: readonly ClusterSummary[]): Decision {
-  const told = clusters.map(({ clusterId, requiredSize, names }) => {
-    const size = requiredSize === null ? '' : `of ${requiredSize} `;
+  const listed = clusters.map(({ clusterId, requiredSize, names }) => {
+    const size = requiredSize === null ? '' : `of size ${requiredSize} `;
     return `cluster ${clusterId} ${size}(${names.join(', ')})`;
   });
   return {
     kind: 'ask',
     rule: 'S22',
-    reason: `${told.join(' and ')} answer, and nothing tells to which of them this node belongs`,
+    reason: `cannot tell which cluster this node belongs to: ${listed.join(' and ')} are reachable`,
     ...advise(
       takeAction(
         'change-flags',
@@ -235,7 +238,7 @@ function resumePlan(facts: LifecycleFacts): Decision | null {
     kind: 'act',
     path: 'bootstrap-new',
     rule: 'S7',
-    reason: `this node has ${plan.stage} bootstrap plan ${plan.plan.id}, and goes on with it`,
+    reason: `resuming bootstrap plan ${plan.plan.id}, which this node has already ${plan.stage}`,
     facts: cite(facts, { planId: plan.plan.id }),
   };
 }
@@ -252,7 +255,9 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   if (holders.length === 0) return null;
   const damaged = decideOnDamage(facts, 'this node has no data');
   if (damaged !== null) return damaged;
-  const has = `${namesOf(holders)} ${holders.length === 1 ? 'has' : 'have'} data of a cluster that does not answer`;
+  const has =
+    `${namesOf(holders)} ${holders.length === 1 ? 'has' : 'have'} data of a cluster that is ` +
+    'not responding';
   const wait = {
     kind: 'wait',
     rule: 'S2',
@@ -266,7 +271,7 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   }
   const absent = holders.filter(({ liveness }) => liveness !== 'alive');
   const start = takeAction('start-members', `Start ${namesOf(absent)}.`);
-  const reason = `${has} yet: this node waits for it`;
+  const reason = `${has}. Waiting for that cluster`;
   return { ...wait, reason, ...(absent.length > 0 && { remedies: [start] }) };
 }
 
@@ -296,12 +301,14 @@ function decideLostDisk(facts: LifecycleFacts): Decision | null {
   if (!ownLost && losers.length === 0) return null;
   if (mayHoldSnapshot(facts) && presentNodes(facts) >= facts.identity.requiredSize) return null;
   if (facts.identity.requiredSize === 1) {
+    const { memberId } = facts.identity;
+    const was = memberId === null ? 'part of a planned cluster' : `member ${memberId}`;
     return {
       kind: 'ask',
       rule: 'S8',
-      reason: `this node was member ${facts.identity.memberId ?? 'of a planned cluster'} and its data is gone, so there is nothing to restart from`,
+      reason: `this node was ${was}, but its data is missing, so it cannot restart`,
       ...advise(
-        takeAction('repair-disk', 'Bring the data back.'),
+        takeAction('repair-disk', 'Put the data back, or mount its disk.'),
         resetNodes({ when: 'To start a new, empty cluster instead' }),
       ),
       facts: cite(facts),
@@ -314,13 +321,19 @@ function decideLostDisk(facts: LifecycleFacts): Decision | null {
     kind: 'wait',
     rule: 'S8',
     ...(isEveryoneHere
-      ? advise(takeAction('repair-disk', 'Bring the disks back.', on), resetNodes({ when, on }))
+      ? advise(
+          takeAction('repair-disk', 'Attach the original disks again.', on),
+          resetNodes({ when, on }),
+        )
       : {
           remedies: [
             takeAction('start-members', 'Start the other members, or new machines in their place.'),
           ],
         }),
-    reason: `${ownLost ? 'this node' : namesOf(losers)} lost its disk, which is no reason for a new cluster: it waits for the other members`,
+    reason:
+      `${ownLost ? 'this node' : namesOf(losers)} lost ` +
+      `${!ownLost && losers.length > 1 ? 'their disks' : 'its disk'}. A lost disk never starts ` +
+      'a new cluster. Waiting for the other members',
     facts: cite(facts),
   };
 }
@@ -332,15 +345,16 @@ function waitForNodes(facts: LifecycleFacts): Decision | null {
   const others = facts.peers.filter(
     (peer) => peer.liveness === 'alive' && peer.requiredSize !== requiredSize,
   );
-  const told = others.map((peer) => `${peer.name} (-n ${peer.requiredSize})`).join(', ');
+  const listed = others.map((peer) => `${peer.name} (-n ${peer.requiredSize})`).join(', ');
   const hint =
     others.length === 0
       ? ''
-      : `; others are for another cluster size: ${told}, and this one -n ${requiredSize}`;
+      : `. This node has -n ${requiredSize}, but others were started with a different cluster ` +
+        `size: ${listed}`;
   return {
     kind: 'wait',
     rule: 'S7',
-    reason: `${present} of ${requiredSize} required nodes are here${hint}`,
+    reason: `${present} of ${requiredSize} required nodes are present${hint}`,
     remedies: [
       takeAction(
         'start-members',
@@ -355,7 +369,9 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
   const { requiredSize } = facts.identity;
   const cited = cite(facts, { present: presentNodes(facts) });
   const everyone =
-    requiredSize === 1 ? 'this node is alone by design' : `all ${requiredSize} nodes are here`;
+    requiredSize === 1
+      ? 'this single node has no data'
+      : `all ${requiredSize} nodes are present and none has data`;
   const unfound = isRestoreRequested(facts) ? null : waitForDiscovery(facts, everyone);
   if (unfound !== null) return unfound;
   const unheard = isRestoreRequested(facts) ? null : askAboutEtcdWithoutGossip(facts, everyone);
@@ -370,10 +386,7 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
           kind: 'act',
           path: 'bootstrap-new',
           rule: 'S7',
-          reason:
-            requiredSize === 1
-              ? `${everyone} and has no data: it forms a new cluster`
-              : `${everyone} and none has data: they form a new cluster`,
+          reason: `${everyone}. Creating a new cluster`,
           facts: cited,
         }
       );
@@ -385,7 +398,7 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
       return {
         kind: 'wait',
         rule: 'S1',
-        reason: `${everyone}, and the snapshot store has not been read yet`,
+        reason: `${everyone}. Waiting to read the backup store`,
         facts: cited,
       };
     case 'unreadable':
@@ -393,7 +406,9 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
       return {
         kind: 'wait',
         rule: 'S1',
-        reason: `the snapshot store is of no use now, so nobody knows whether this cluster is new: ${facts.storeSentence ?? 'nothing is known of it'}`,
+        reason:
+          'cannot tell whether this cluster is new, because the backup store is unusable: ' +
+          `${facts.storeSentence ?? 'the cause is unknown'}`,
         remedies: [
           takeAction(
             'repair-backup-store',

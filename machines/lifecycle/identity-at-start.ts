@@ -189,9 +189,13 @@ function refuseOtherRestore({ plan, ...known }: Identity, wanted: Identity): Ref
     `--name ${name} --peer-addr ${peerUrl} -n ${requiredSize}`;
   return {
     kind: 'refused',
-    sentence: `The data here was restored for a node with ${flagsOf(known)}, and e2d is started with ${flagsOf(wanted)}.`,
+    sentence:
+      `This data was restored for a node with ${flagsOf(known)}, but e2d was started with ` +
+      `${flagsOf(wanted)}.`,
     code: 'E2D_IDENTITY_CHANGED',
-    remedy: `Restore it again for this node: "e2d snapshot restore ${snapshot.id} ${flagsOf(wanted)}", with the other flags of before.`,
+    remedy:
+      `Run "e2d snapshot restore ${snapshot.id} ${flagsOf(wanted)}" with the same other flags ` +
+      'as before.',
   };
 }
 
@@ -200,10 +204,12 @@ function refuseSchemeTooEarly(known: string, wanted: string): RefusedStart | nul
   if (known === wanted || !isSameAddress(known, wanted)) return null;
   return {
     kind: 'refused',
-    sentence: `This node has a part in a new or restored cluster, as ${known}, and was started as ${wanted} before that cluster was done.`,
+    sentence:
+      `This node takes part in an unfinished bootstrap or restore as ${known}, but was started ` +
+      `as ${wanted}.`,
     code: 'E2D_TLS_MIGRATION',
     remedy:
-      'Go back to the options for TLS of before, until "e2d status --check" says that all is well.',
+      'Start it with its previous TLS options, and keep them until "e2d status --check" passes.',
   };
 }
 
@@ -211,9 +217,13 @@ function refuseOtherSize(known: number, wanted: number): RefusedStart | null {
   if (known === wanted) return null;
   return {
     kind: 'refused',
-    sentence: `This node has a part in a new or restored cluster of ${known} (-n ${known}), and was started with -n ${wanted} before that cluster was done.`,
+    sentence:
+      `This node takes part in an unfinished bootstrap or restore with -n ${known}, but was ` +
+      `started with -n ${wanted}.`,
     code: 'E2D_IDENTITY_CHANGED',
-    remedy: `Start it with -n ${known}; once the cluster runs, "e2d cluster set --size ${wanted}" changes its size.`,
+    remedy:
+      `Start it with -n ${known}. Once the cluster is running, run ` +
+      `"e2d cluster set --size ${wanted}".`,
   };
 }
 
@@ -228,6 +238,8 @@ function refuseChange({
     kind: 'refused',
     sentence: `This node is known to its cluster with ${flag} ${known}, but was started with ${given}.`,
     code: 'E2D_IDENTITY_CHANGED',
-    remedy: `Start it with ${flag} ${known}, or give a new node a data dir of its own instead of ${dataDir}.`,
+    remedy:
+      `Start it with ${flag} ${known}. If this is a new node, give it its own data directory ` +
+      `instead of ${dataDir}.`,
   };
 }

@@ -19,7 +19,9 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
       kind: 'ask',
       rule: 'S22',
       facts: cite(facts, { memberId, runsAt: data.runsAt }),
-      reason: `the data here is a copy of member ${memberId}, which runs at ${data.runsAt}, and is not started`,
+      reason:
+        `etcd is not started, because this data is a copy of member ${memberId}, which is ` +
+        `running at ${data.runsAt}`,
       ...advise(
         takeAction(
           'stop-node',
@@ -29,15 +31,17 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
     };
   }
   if (movedFrom === undefined) return null;
-  const told = { rule: 'S22', facts: cite(facts, { memberId, movedFrom }) } as const;
-  const register = { kind: 'act', path: 'register-address', ...told } as const;
+  const common = { rule: 'S22', facts: cite(facts, { memberId, movedFrom }) } as const;
+  const register = { kind: 'act', path: 'register-address', ...common } as const;
   const members = answer.kind === 'answers' ? answer.members : [];
   const own = members.find(({ id }) => id === memberId);
   if (own !== undefined && isListedAt(own, peerUrl)) {
     // The cluster already accepted the move, but e2d died before it could record that.
     return {
       ...register,
-      reason: `the cluster lists member ${memberId} here: that is written down`,
+      reason:
+        `the cluster already lists member ${memberId} at this address. Recording the new ` +
+        'address',
     };
   }
   if (mayBeCopy) {
@@ -48,8 +52,10 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
     );
     return {
       kind: 'ask',
-      ...told,
-      reason: `the data here may be a copy of member ${memberId}, which its cluster lists at ${movedFrom}, and is not started`,
+      ...common,
+      reason:
+        `etcd is not started, because this data may be a copy of member ${memberId}, which the ` +
+        `cluster lists at ${movedFrom}`,
       ...advise(
         takeAction('change-flags', `If this is that member, start it at ${movedFrom}.`),
         takeAction('stop-node', 'If that member is running elsewhere, switch this machine off.'),
@@ -57,14 +63,18 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
       ),
     };
   }
-  const moved = `member ${memberId} is listed at ${movedFrom}, and its data is at ${peerUrl} now`;
+  const moved = `member ${memberId} is listed at ${movedFrom}, but its data is now at ${peerUrl}`;
   if (answer.kind === 'answers') {
-    const reason = `${moved}: the cluster is asked to list it there, unless it lives elsewhere`;
+    const reason =
+      `${moved}. Asking the cluster to update the address, unless the member is ` +
+      'running elsewhere';
     return { ...register, reason };
   }
   if (isMajorityWithoutQuorum(facts)) return null;
-  const reason = `${moved}: etcd starts once the cluster answers, or most of its nodes are here`;
-  return { kind: 'wait', ...told, reason };
+  const reason =
+    `${moved}. etcd starts when the cluster answers, or when a majority of its nodes ` +
+    'is present';
+  return { kind: 'wait', ...common, reason };
 }
 
 /**

@@ -54,16 +54,20 @@ export function decideWithFormerData(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'ask',
     rule: 'S2',
-    reason: `the data here is of member ${data.member?.memberId} of cluster ${data.member?.clusterId}, but since then this machine was member ${memberId} of cluster ${clusterId}: an older disk came back, or a wrong one`,
+    reason:
+      `an old or wrong disk is mounted. Its data belongs to member ${data.member?.memberId} of ` +
+      `cluster ${data.member?.clusterId}, but this machine was last member ${memberId} of ` +
+      `cluster ${clusterId}`,
     ...(holder
       ? advise(
           takeAction(
             'repair-disk',
-            `Move the disk of ${holder.name}, which is at ${holder.peerUrl} now, back to this machine.`,
+            `Move the disk of ${holder.name}, which is now at ${holder.peerUrl}, back to this ` +
+              'machine.',
           ),
         )
       : advise(
-          takeAction('repair-disk', 'Bring back the disk that was here last.'),
+          takeAction('repair-disk', 'Attach the disk that this machine used last.'),
           recoverIfLost,
         )),
     facts: cite(facts, { dataMemberId: data.member?.memberId ?? null }),
@@ -80,7 +84,9 @@ export function decideWithOlderData(facts: LifecycleFacts): Decision | null {
   if (data.kind !== 'readable' || data.reached === undefined) return null;
   const { logEnd, reached } = data;
   const cited = { logEnd: logEnd?.index ?? null, reached };
-  const sentence = `an older copy of its data lies here, whose log ends at entry ${cited.logEnd} of ${reached}`;
+  const sentence =
+    `this node's data is an older copy: its raft log ends at entry ${cited.logEnd} instead of ` +
+    `${reached}`;
   if (answer.kind !== 'answers') {
     return mayVoteAgain(facts) ? null : waitForRest(facts, sentence, cited);
   }
@@ -90,12 +96,12 @@ export function decideWithOlderData(facts: LifecycleFacts): Decision | null {
     ...decision,
     moveAside: 'removed',
     rule: 'S2',
-    reason: `${sentence}: it is moved aside, and this node joins anew`,
+    reason: `${sentence}. The copy is moved aside, and this node rejoins`,
   };
 }
 
 function waitForRest(facts: LifecycleFacts, sentence: string, cited: CitedFacts): Decision {
-  const told = { rule: 'S2', facts: cite(facts, cited) } as const;
+  const common = { rule: 'S2', facts: cite(facts, cited) } as const;
   const { logs, lost, newcomers } = knownLogs(facts);
   const missing = membersOf(facts) - logs.length - lost;
   // As many nodes are present as the cluster has members, so no other is expected to come.
@@ -103,22 +109,24 @@ function waitForRest(facts: LifecycleFacts, sentence: string, cited: CitedFacts)
     const names = namesOf(newcomers);
     return {
       kind: 'ask',
-      ...told,
-      reason: `${sentence}, and ${names} has no data and remembers none: the machine that was there before may have the rest`,
+      ...common,
+      reason:
+        `${sentence}. A machine that was replaced by ${names} (new, without data) may have the ` +
+        'missing entries',
       ...advise(takeAction('start-members', 'Bring that machine or its disk back.'), recoverIfLost),
     };
   }
   return restIsLost(facts)
     ? {
         kind: 'ask',
-        ...told,
-        reason: `${sentence}; another disk is lost, and no other node has the rest`,
-        ...advise(takeAction('repair-disk', 'Bring the lost disk back.'), recoverIfLost),
+        ...common,
+        reason: `${sentence}. Another disk is lost, and no other node has the missing entries`,
+        ...advise(takeAction('repair-disk', 'Attach the lost disk again.'), recoverIfLost),
       }
     : {
         kind: 'wait',
-        ...told,
-        reason: `${sentence}: this node waits for the others, who have the rest`,
+        ...common,
+        reason: `${sentence}. Waiting for the other members, which have the missing entries`,
         remedies: [
           takeAction('start-members', 'Start the other members.'),
           runCommand(['recover'], { when: 'If they are permanently lost' }),
@@ -166,7 +174,10 @@ function membersOf({ data, identity }: LifecycleFacts): number {
 /** Describes the older copy that a node continues from. Returns null if no entries are missing. */
 export function describeOlderCopy(data: OwnData): string | null {
   if (data.kind !== 'readable' || data.reached === undefined) return null;
-  return `its data is an older copy, whose log ended at entry ${data.logEnd?.index ?? 'unknown'} of ${data.reached}`;
+  return (
+    "this node's data is an older copy: its raft log ended at entry " +
+    `${data.logEnd?.index ?? 'unknown'} instead of ${data.reached}`
+  );
 }
 
 /**

@@ -24,7 +24,7 @@ export function askForOtherSize(facts: LifecycleFacts, answer: Answering): Decis
   return {
     kind: 'ask',
     rule: 'S22',
-    reason: `this node was started for a cluster of ${own} (-n ${own}), and the one that runs here is of ${theirs}`,
+    reason: `this node was started with -n ${own}, but the running cluster has size ${theirs}`,
     ...advise(
       restartWith(['-n', String(theirs)]),
       runCommand(['cluster', 'set', '--size', String(own)], {

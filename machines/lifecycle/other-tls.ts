@@ -17,11 +17,13 @@ export function askForOneScheme(facts: LifecycleFacts): Decision | null {
   const [first] = others;
   if (first === undefined || presentNodes(facts) >= requiredSize) return null;
   const names = namesOf(others);
-  const speak = others.length === 1 ? 'speaks' : 'speak';
+  const use = others.length === 1 ? 'uses' : 'use';
   return {
     kind: 'ask',
     rule: 'S7',
-    reason: `${names} ${speak} ${schemeOf(first.peerUrl)}, and this node ${schemeOf(peerUrl)}: they form no cluster together`,
+    reason:
+      `${names} ${use} ${schemeOf(first.peerUrl)} and this node uses ${schemeOf(peerUrl)}, so ` +
+      'they cannot form a cluster',
     ...advise(isSecure(peerUrl) ? enableTls(others.map(({ name }) => name)) : enableTls()),
     facts: cite(facts, { present: presentNodes(facts), otherScheme: names }),
   };
@@ -38,7 +40,7 @@ export function askForUser(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'ask',
     rule: 'S2',
-    reason: `etcd of ${names} answers its users only, and this node's e2d is none of them`,
+    reason: `etcd on ${names} requires authentication, and this node's e2d has no etcd user`,
     ...advise(
       isSecure(first.clientUrl)
         ? takeAction(
@@ -63,14 +65,14 @@ export function askForTrust(facts: LifecycleFacts): Decision | null {
   if (barred.length === 0) return null;
   const names = namesOf(barred);
   const problem = isSecure(identity.peerUrl)
-    ? 'this node and they do not accept one another’s certificates'
-    : 'this node speaks plain HTTP';
+    ? 'the TLS handshake fails because a certificate is not trusted'
+    : 'this node uses plain HTTP';
   const lacksTls =
     !isSecure(identity.peerUrl) && barred.some(({ clientUrl }) => isSecure(clientUrl));
   return {
     kind: 'ask',
     rule: 'S2',
-    reason: `${names} ${barred.length === 1 ? 'runs' : 'run'} etcd over HTTPS, and ${problem}`,
+    reason: `${names} ${barred.length === 1 ? 'runs' : 'run'} etcd over HTTPS, but ${problem}`,
     ...advise(lacksTls ? enableTls() : replaceCertificates(identity.name, barred)),
     facts: cite(facts, { dataHolders: names }),
   };

@@ -9,11 +9,11 @@ import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 export function waitForOwnData(facts: LifecycleFacts): Decision | null {
   const { data } = facts;
   if (data.kind !== 'unknown') return null;
-  const reason = `this node may have data that cannot be seen now: ${data.problem}`;
-  const told = { rule: 'S1', reason, facts: cite(facts) } as const;
+  const reason = `this node may have data, but cannot check that now: ${data.problem}`;
+  const common = { rule: 'S1', reason, facts: cite(facts) } as const;
   return data.remedy === undefined
-    ? { kind: 'wait', ...told }
-    : { kind: 'ask', ...advise(takeAction('repair-disk', data.remedy)), ...told };
+    ? { kind: 'wait', ...common }
+    : { kind: 'ask', ...advise(takeAction('repair-disk', data.remedy)), ...common };
 }
 
 /**
@@ -26,7 +26,7 @@ export function waitForAddress(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'ask',
     rule: 'S22',
-    reason: `${occupied}, and the etcd of this node is to listen there`,
+    reason: `etcd cannot listen on its address: ${occupied}`,
     ...advise(
       takeAction(
         'change-flags',
@@ -48,7 +48,7 @@ export function refuseLostAddress(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'refuse',
     rule: 'S22',
-    reason: `${lostAddress}: e2d has to be started again, to use the address of today`,
+    reason: `${lostAddress}. Restart e2d so that it uses the current address`,
     facts: cite(facts, { lostAddress }),
   };
 }
@@ -74,7 +74,9 @@ export function askForeignData(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'ask',
     rule: 'S22',
-    reason: `the data here is of member ${owner.memberId} of cluster ${owner.clusterId}, but this node is member ${identity.memberId} of cluster ${identity.clusterId}`,
+    reason:
+      `the data directory belongs to member ${owner.memberId} of cluster ${owner.clusterId}, ` +
+      `but this node is member ${identity.memberId} of cluster ${identity.clusterId}`,
     ...advise(
       takeAction('repair-disk', 'Mount the disk that belongs to this node.'),
       takeAction(

@@ -71,7 +71,7 @@ export function planStep(facts: PlanFacts): PlanStep {
   const step = nextStep(facts);
   const flaw = 'plan' in step ? planProblem(step.plan, facts.identity) : null;
   if (flaw === null) return step;
-  const reason = `plan ${'plan' in step ? step.plan.id : ''} is of no use: ${flaw}`;
+  const reason = `plan ${'plan' in step ? step.plan.id : ''} is invalid: ${flaw}`;
   return step.kind === 'commit' ? { kind: 'release', reason } : { kind: 'wait', reason };
 }
 
@@ -86,12 +86,13 @@ function planProblem(
 ): string | null {
   const mayBeginAlone = snapshot?.replaces !== undefined || snapshot?.isByHand === true;
   if (members.length !== requiredSize && !(mayBeginAlone && members.length === 1)) {
-    return `it has ${members.length} members, and ${requiredSize} are required`;
+    return `it has ${members.length} members, but ${requiredSize} are required`;
   }
   for (const trait of ['nodeId', 'name', 'peerUrl'] as const) {
     const values = members.map((member) => member[trait]);
     const twice = values.find((value, at) => values.indexOf(value) !== at);
-    if (twice !== undefined) return `two of its members are ${twice}, as copies of one machine are`;
+    if (twice !== undefined)
+      return `two of its members share ${twice}, which happens when a machine is cloned`;
   }
   return null;
 }
@@ -113,13 +114,16 @@ function stepUnbound(facts: PlanFacts): PlanStep {
   const first = founders[0];
   const required = restore?.order?.kind === 'rebuild' ? 1 : identity.requiredSize;
   if (founders.length < required || first === undefined) {
-    return { kind: 'wait', reason: 'the other nodes follow a plan without this one' };
+    return {
+      kind: 'wait',
+      reason: 'the other nodes follow a plan that does not include this node',
+    };
   }
   const hasOrder = restore !== null && restore.order !== null;
   if (first.nodeId !== identity.nodeId && !hasOrder) {
     return restore?.hasFetched === false
       ? { kind: 'fetch' }
-      : { kind: 'wait', reason: `${first.name} is to propose the plan` };
+      : { kind: 'wait', reason: `waiting for ${first.name} to propose a plan` };
   }
   if (restore !== null && restore.choice === null) return { kind: 'choose' };
   const members = [ownMember(facts), ...founders.filter((one) => one.nodeId !== identity.nodeId)];
@@ -191,14 +195,20 @@ function stepTowards(facts: PlanFacts, coordinator: Peer): PlanStep {
   if ((proposal?.snapshot !== undefined) !== (facts.restore !== null)) {
     return {
       kind: 'wait',
-      reason: `${coordinator.name} proposes to ${proposal?.snapshot === undefined ? 'begin anew' : 'restore a snapshot'}, and this node sees the store otherwise: all need the same --snapshot-backup-url`,
+      reason:
+        `${coordinator.name} proposes ` +
+        `${proposal?.snapshot === undefined ? 'a new cluster' : 'a restore'}, but this node ` +
+        'sees different contents in the backup store. All nodes need the same ' +
+        '--snapshot-backup-url',
     };
   }
   const plan = proposal === undefined ? null : resolveProposal(facts, proposal, coordinator);
   if (plan === null || plan.id !== coordinator.plan?.id) {
     return {
       kind: 'wait',
-      reason: `${coordinator.name} proposes plan ${coordinator.plan?.id}, which names nodes that this one does not see alike`,
+      reason:
+        `${coordinator.name} proposes plan ${coordinator.plan?.id}, but its nodes differ from ` +
+        'those that this node sees',
     };
   }
   return { kind: 'acknowledge', plan };
@@ -225,35 +235,38 @@ function resolveProposal(
 
 function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
   if (plan.snapshot?.replaces !== undefined && !facts.restore?.order) {
-    return { kind: 'release', reason: 'nobody stands by the order to leave a lineage any more' };
+    return { kind: 'release', reason: 'the request to replace the lineage is no longer active' };
   }
   const heir = facts.restore?.order?.kind === 'rebuild' ? rebuiltElsewhere(facts) : undefined;
   if (heir !== undefined) {
-    return { kind: 'release', reason: `the cluster was rebuilt from ${heir.name} already` };
+    return { kind: 'release', reason: `the cluster was already recovered from ${heir.name}` };
   }
   const holder = facts.peers.find(
     (peer) => forbidsPlan(peer, plan) && !hadLeft(peer, facts.origin),
   );
   if (holder) {
-    return { kind: 'release', reason: `${holder.name} says that its data is ${holder.data}` };
+    return { kind: 'release', reason: `${holder.name} reports its data as "${holder.data}"` };
   }
   const doubter = facts.peers.find((peer) => doubtsChosenSnapshot(peer, plan, facts));
   if (doubter) {
-    return { kind: 'release', reason: `${doubter.name} knows of other snapshots` };
+    return { kind: 'release', reason: `${doubter.name} sees different snapshots` };
   }
   const others = plan.members.filter(({ nodeId }) => nodeId !== facts.identity.nodeId);
   for (const other of others) {
     const peer = facts.peers.find(({ nodeId }) => nodeId === other.nodeId);
     if (peer?.liveness !== 'alive') {
-      return { kind: 'release', reason: `${other.name} is not alive any more` };
+      return { kind: 'release', reason: `${other.name} is no longer reachable` };
     }
   }
   const rival = otherCoordinators(plan, facts.peers).find((one) => !isStranded(one, plan));
   if (rival && comesBefore(rival, plan)) {
-    return { kind: 'release', reason: `${rival.name} coordinates another plan, and comes first` };
+    return {
+      kind: 'release',
+      reason: `${rival.name} coordinates another plan, which takes precedence`,
+    };
   }
   if (rival) {
-    return { kind: 'wait', reason: `${rival.name} has to call its own plan off` };
+    return { kind: 'wait', reason: `waiting for ${rival.name} to cancel its own plan` };
   }
   const silent = others.find(
     ({ nodeId }) => facts.peers.find((peer) => peer.nodeId === nodeId)?.plan?.id !== plan.id,
@@ -301,7 +314,7 @@ function comesBefore(rival: Peer, { coordinator, snapshot }: BootstrapPlan): boo
 function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
   const calledOff = {
     kind: 'release',
-    reason: 'the plan was called off: its coordinator is gone',
+    reason: 'the plan was cancelled because its coordinator is gone',
   } as const;
   // S2: a node that has released a rollback plan keeps serving, and ignores a late commit.
   if (facts.isCalledOff && plan.snapshot?.replaces !== undefined) return calledOff;
@@ -313,7 +326,10 @@ function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
   );
   const serving = facts.peers.find((peer) => hasReleasedPlan(peer, plan));
   if (committed && serving !== undefined) {
-    return { kind: 'wait', reason: `${serving.name} has let go of plan ${plan.id}, and serves on` };
+    return {
+      kind: 'wait',
+      reason: `${serving.name} has left plan ${plan.id}, and is still serving`,
+    };
   }
   if (committed) return { kind: 'launch', plan };
   if (facts.isCalledOff) return calledOff;
@@ -321,22 +337,28 @@ function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
     ({ nodeId, liveness }) => nodeId === plan.coordinator && liveness === 'alive',
   );
   if (coordinator === undefined && coordinatorHasNewIdentity(facts.peers, plan)) {
-    return { kind: 'release', reason: `the coordinator of plan ${plan.id} has begun anew` };
+    return {
+      kind: 'release',
+      reason: `the coordinator of plan ${plan.id} has restarted with a new identity`,
+    };
   }
   const witnesses = coordinator === undefined ? facts.peers : [coordinator];
   const other = witnesses.find((peer) => isOtherCluster(peer, plan));
   if (other !== undefined) {
-    return { kind: 'release', reason: `${other.name} is of a cluster that runs without this plan` };
+    return {
+      kind: 'release',
+      reason: `${other.name} belongs to a cluster that is running without this plan`,
+    };
   }
   if (coordinator === undefined) {
     return {
       kind: 'wait',
-      reason: `the coordinator of plan ${plan.id} is not here, and only it can say whether the plan was carried out`,
+      reason: `the coordinator of plan ${plan.id} is unreachable, and only it knows whether the plan was committed`,
     };
   }
   const isUncommitted = coordinator.data === 'none' || plan.snapshot !== undefined;
   if (coordinator.plan?.id !== plan.id && isUncommitted) {
-    return { kind: 'release', reason: `${coordinator.name} called plan ${plan.id} off` };
+    return { kind: 'release', reason: `${coordinator.name} cancelled plan ${plan.id}` };
   }
   return { kind: 'wait', reason: `${coordinator.name} has not committed plan ${plan.id} yet` };
 }

@@ -27,7 +27,9 @@ export function rejoinRebuilt(facts: LifecycleFacts, answer: Answering): Decisio
     ...decision,
     ...(data.kind === 'none' ? {} : { moveAside: 'superseded' }),
     rule: 'S15',
-    reason: `the cluster was restored from lineage ${identity.lineage} as ${answer.record?.lineage}: what data this node has is moved aside, and it joins`,
+    reason:
+      `lineage ${identity.lineage} was replaced by the restored lineage ` +
+      `${answer.record?.lineage}. This node moves any old data aside, and joins the new cluster`,
   };
 }
 
@@ -48,7 +50,10 @@ export function waitForOwnPeers(facts: LifecycleFacts, { clusterId }: Answering)
   return {
     kind: 'wait',
     rule: 'S15',
-    reason: `cluster ${clusterId} answers, and ${namesOf(mates)} had quorum in cluster ${own} beside it, of which this node was: it waits until a person has chosen one of the two`,
+    reason:
+      `cluster ${clusterId} is reachable, but this node belonged to cluster ${own}, where ` +
+      `${namesOf(mates)} had quorum at the same time. Waiting for an operator to choose one of ` +
+      'the two clusters',
     facts: cite(facts, { mates: namesOf(mates) }),
   };
 }
@@ -61,7 +66,9 @@ export function rejoinAfterFailedRollback(facts: LifecycleFacts, answer: Answeri
     ...decision,
     moveAside: 'superseded',
     rule: 'S2',
-    reason: `cluster ${answer.clusterId} was to go back to a snapshot, and only this node did: what it restored is moved aside, and it joins the others again`,
+    reason:
+      `only this node completed the rollback of cluster ${answer.clusterId}. It moves the ` +
+      'restored data aside, and rejoins the other members',
   };
 }
 
@@ -124,16 +131,16 @@ export function waitForSuccessor(facts: LifecycleFacts): Decision | null {
   const mates = peers
     .filter(({ clusterId, liveness }) => clusterId === successor && liveness === 'alive')
     .filter(({ data }) => data !== 'lost' && data !== 'none');
-  const told = { rule: 'S15', facts: cite(facts, { successor }) } as const;
+  const common = { rule: 'S15', facts: cite(facts, { successor }) } as const;
   const names = mates.length === 0 ? '' : ` (${namesOf(mates)})`;
-  const reason = `cluster ${successor}${names} took the place of the one that this data is of: this node waits to join it`;
+  const reason = `cluster ${successor}${names} has replaced the old cluster. Waiting to join it`;
   const when = 'Only if that cluster is permanently lost';
   const recover = runCommand(['recover', '--source', 'this-node'], { when });
   const start = takeAction('start-members', 'Start the nodes of that cluster.');
-  if (mates.length === 0) return { kind: 'ask', ...told, reason, ...advise(start, recover) };
+  if (mates.length === 0) return { kind: 'ask', ...common, reason, ...advise(start, recover) };
   const certificates = certificateRemedy(mates, facts);
   const advice = certificates === null ? { remedies: [start, recover] } : advise(certificates);
-  return { kind: 'wait', ...told, reason, ...advice };
+  return { kind: 'wait', ...common, reason, ...advice };
 }
 
 function hasOurMachines(data: OwnData, members: readonly Member[]): boolean {
@@ -152,12 +159,15 @@ function askWhichOfTwo(facts: LifecycleFacts, answer: Answering): Decision {
   const absentees = sourcesThatMissedWrites(facts, answer);
   const why =
     absentees.length === 0
-      ? 'takes writes on other machines: it took its place, or is a copy'
-      : `lacks what this one wrote while ${absentees.map(memberName).join(' and ')} was away`;
+      ? 'It accepts writes on other machines, so it is either a replacement or a copy'
+      : `It lacks the writes made while ${absentees.map(memberName).join(' and ')} could not ` +
+        'be reached';
   return {
     kind: 'ask',
     rule: 'S15',
-    reason: `cluster ${clusterId} (${names}) was restored from the one that this data is of, or in its place, and ${why}`,
+    reason:
+      `cluster ${clusterId} (${names}) was restored from this node's cluster, or to replace ` +
+      `it. ${why}`,
     ...advise(
       takeAction(
         'move-data-aside',

@@ -16,7 +16,9 @@ export function askForForgottenSize(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'ask',
     rule: 'S8',
-    reason: `this machine was member ${memberId} of a cluster of ${size}, has lost its data, and is started as a cluster of its own (-n 1)`,
+    reason:
+      `this machine was member ${memberId} of a cluster of ${size} and has lost its data, but ` +
+      'it was started as a single-node cluster (-n 1)',
     ...advise(
       restartWith(['-n', String(size)], 'this node with its previous flags, and'),
       resetNodes({ when: 'Only if you no longer need that cluster' }),
@@ -46,7 +48,9 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'ask',
     rule: 'S4',
-    reason: `the newest snapshot is of a cluster of ${reached}, and this node was started for one of ${own} (-n ${own})`,
+    reason:
+      `the newest snapshot is from a cluster of ${reached} members, but this node was started ` +
+      `with -n ${own}`,
     ...(present < own ? advise(start) : advise(start, runCommand(['restore', 'latest'], { when }))),
     facts: cite(facts, { present, reachedSize: reached }),
   };
@@ -60,7 +64,9 @@ export function askForForgottenStore(facts: LifecycleFacts, everyone: string): D
   return {
     kind: 'ask',
     rule: 'S1',
-    reason: `${everyone} and none has data, but this machine knows of snapshots of its cluster in ${storeUrl}, and no snapshot store is configured`,
+    reason:
+      `${everyone}. No backup store is configured, but this machine's cluster was backed up to ` +
+      `${storeUrl}`,
     ...advise(
       restartWith(['--snapshot-backup-url', storeUrl], 'all nodes'),
       resetNodes({ when: 'Only if you no longer need that cluster' }),
@@ -83,7 +89,9 @@ export function askForOtherMembers(facts: LifecycleFacts, everyone: string): Dec
   return {
     kind: 'ask',
     rule: 'S8',
-    reason: `${everyone} and none has data, but ${losers.join(' and ')} had a part in a cluster of ${size}, and the other members may still have theirs`,
+    reason:
+      `${everyone}, but ${losers.join(' and ')} belonged to a cluster of ${size}, whose other ` +
+      'members may still have data',
     ...advise(
       takeAction('start-members', 'Start the other members.'),
       resetNodes({ when: 'Only if their data is permanently lost', on: losers }),
@@ -102,9 +110,11 @@ export function waitForDiscovery(facts: LifecycleFacts, everyone: string): Decis
   return {
     kind: 'wait',
     rule: 'S1',
-    reason: `${everyone} and none has data, but a cluster may run that they do not find: ${undiscovered.join(' ')}`,
+    reason:
+      `${everyone}, but peer discovery has not succeeded, so a running cluster may have been ` +
+      `missed: ${undiscovered.join(' ')}`,
     remedies: [
-      takeAction('fix-cause', 'Make that discovery source work.'),
+      takeAction('fix-cause', 'Fix that discovery source.'),
       takeAction(
         'change-flags',
         'If no such cluster exists, restart all nodes without that source.',
@@ -126,13 +136,15 @@ export function askAboutEtcdWithoutGossip(
   const { unheard, identity } = facts;
   if (identity.requiredSize === 1 || unheard.length === 0) return null;
   if (unheard === 'unasked') {
-    const reason = `${everyone}, and etcd is asked for first where gossip hears nobody`;
+    const reason = `${everyone}. Checking for a running etcd at addresses that do not answer gossip`;
     return { kind: 'wait', rule: 'S7', reason, facts: cite(facts) };
   }
   return {
     kind: 'ask',
     rule: 'S7',
-    reason: `${everyone} and none has data, but etcd answered at ${unheard.join(', ')}, where gossip hears no peer: a firewall, another gossip key or a --name that two nodes have keeps it apart`,
+    reason:
+      `${everyone}, but etcd answered at ${unheard.join(', ')}, where gossip finds no peer. ` +
+      'Likely causes: a firewall, a different gossip key, or a duplicate --name',
     ...advise(
       takeAction(
         'repair-network',
@@ -155,7 +167,9 @@ export function askAboutKnownCluster(facts: LifecycleFacts, everyone: string): D
   return {
     kind: 'ask',
     rule: 'S2',
-    reason: `${everyone} and none has data, but this node has waited beside cluster ${clusterId} (${names.join(', ')}), which may still have its data`,
+    reason:
+      `${everyone}, but this node was a standby for cluster ${clusterId} ` +
+      `(${names.join(', ')}), which may still have its data`,
     ...advise(
       takeAction('start-members', 'Start the machines of that cluster.'),
       resetNodes({ when: 'If it is permanently lost' }),

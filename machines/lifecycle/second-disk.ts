@@ -103,11 +103,13 @@ export function decideWithSecondDisk(facts: LifecycleFacts): Decision | null {
   const second = secondDisk(diskOf(facts, { log: logOf(data) }), peers);
   if (second === null) return null;
   const { peer, isNewer } = second;
-  const told = { kind: 'ask', rule: 'S22', facts: cite(facts) } as const;
+  const common = { kind: 'ask', rule: 'S22', facts: cite(facts) } as const;
   if (isNewer) {
     return {
-      ...told,
-      reason: `member ${memberOfData(facts)} lives at another address, by the newer data of ${peer.name}: the data here is an older copy, and is not started`,
+      ...common,
+      reason:
+        `etcd is not started, because this data is an older copy. Newer data on ${peer.name} ` +
+        `shows that member ${memberOfData(facts)} has moved to another address`,
       ...advise(
         takeAction(
           'move-data-aside',
@@ -120,8 +122,10 @@ export function decideWithSecondDisk(facts: LifecycleFacts): Decision | null {
   const home = listedIn(data).find(({ id }) => marksHaveSameMember(markOf(id, ''), mark));
   const address = home?.peerUrls[0] ?? 'another address';
   return {
-    ...told,
-    reason: `${peer.name} at ${peer.peerUrl} has an older copy of the data of a member that lives at ${address} since: with its vote, later writes could be lost`,
+    ...common,
+    reason:
+      `${peer.name} at ${peer.peerUrl} has an older copy of a member that has moved to ` +
+      `${address}. If that copy votes, later writes could be lost`,
     ...advise(
       takeAction(
         'start-members',

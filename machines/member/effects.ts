@@ -23,7 +23,7 @@ export const memberActors = {
     /** After this time, the effect fails and does not stop etcd. */
     readonly untilMs?: number;
   }>('Stops etcd with SIGTERM, and with SIGKILL if that takes too long.', {
-    words: (_, { node }) => `ended etcd on ${node}`,
+    words: (_, { node }) => `stopped etcd on ${node}`,
   }),
   /** The endpoints are those of other members, which are asked for the restart lock. */
   endHungEtcd: effect<
@@ -36,7 +36,7 @@ export const memberActors = {
       readonly spared: string | null;
     }
   >('Kills etcd if its process is hung, so that it can be restarted.', {
-    words: (_, { node }) => `ended etcd on ${node}, if its process hangs`,
+    words: (_, { node }) => `killed etcd on ${node} if it is hung`,
   }),
   handOverLeadership: effect<
     {

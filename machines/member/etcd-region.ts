@@ -18,7 +18,7 @@ const anew = {
 
 const neverServed = 'etcd did not serve within five minutes of its start.';
 
-const otherData = 'the data of this member differs from that of most others';
+const otherData = 'this member’s data differs from that of most other members';
 
 export const etcdRegion = memberSetup.createStateConfig({
   description: 'Starts the etcd process, watches it, and restarts it with back-off.',
@@ -65,7 +65,7 @@ export const etcdRegion = memberSetup.createStateConfig({
         ],
       },
     },
-    started: { description: 'The supervisor records the process id.', always: 'up' },
+    started: { description: 'The supervisor records the process ID.', always: 'up' },
     up: {
       description: 'The etcd process is running.',
       initial: 'starting',
@@ -140,7 +140,10 @@ export const etcdRegion = memberSetup.createStateConfig({
           invoke: {
             id: 'handOverBeforeRestart',
             src: 'handOverLeadership',
-            input: because('S14', 'a restart that was planned should cost the cluster no election'),
+            input: because(
+              'S14',
+              'transferring leadership before a planned restart avoids an election',
+            ),
             onDone: { target: 'ending' },
             onError: {
               target: 'ending',

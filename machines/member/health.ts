@@ -52,7 +52,7 @@ export function unresponsiveStopRequest(context: MemberContext): EffectInput<'st
   return {
     graceMs: 1_000,
     ...(context.wasRoused
-      ? because('S13', 'this learner has caught up, but its etcd does not open its port')
+      ? because('S13', 'this learner has caught up, but its etcd has not opened the client port')
       : because('S27', 'etcd does not serve with the new binary or settings, so it falls back')),
   };
 }
@@ -81,7 +81,7 @@ export function hungRequest(context: MemberContext): EffectInput<'endHungEtcd'> 
     hasServed: context.hasServed || context.adoptedPid !== null,
     endpoints: otherEndpoints(context),
     clusterId: context.identity.clusterId,
-    ...because('S14', 'etcd does not even say how it is: does it hang?'),
+    ...because('S14', 'etcd does not answer status requests, and may be hung'),
   };
 }
 

@@ -34,7 +34,7 @@ function launchReason(context: MemberContext): ReturnType<typeof because> {
   const { failedStarts, lastExit, restart, data } = context;
   if (failedStarts > 0) {
     const exit = lastExit?.sentence ?? 'before it started';
-    return because('S9', `etcd ended (${exit}), and its data is here`);
+    return because('S9', `etcd exited (${exit}), and its data is still on this node`);
   }
   // A planned restart makes no new decision, so the last decision does not explain it.
   return restart.turn?.isUsed && data.kind === 'readable'

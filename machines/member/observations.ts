@@ -53,8 +53,8 @@ function withoutForeignAnswers(
   const fault = {
     code: foreignCluster,
     message:
-      `the etcd at this node's own address is of cluster ${status.clusterId}, ` +
-      `but this node is of cluster ${clusterId}`,
+      `the etcd at this node's address belongs to cluster ${status.clusterId}, but this node ` +
+      `belongs to cluster ${clusterId}`,
   };
   return { status: fault, linearizable: fault, serializable: fault, alarms: [] };
 }

@@ -138,6 +138,9 @@ export function withstandRequest({ identity, peers }: MemberContext): EffectInpu
   const names = [...new Set(rivals.map(({ clusterId }) => clusterId))].join(', ');
   return {
     identity: lineages.length === 0 ? identity : { ...identity, withstood },
-    ...because('S15', `cluster ${names} was built while ours had quorum, and took writes`),
+    ...because(
+      'S15',
+      `cluster ${names} was created while this cluster had quorum and accepted writes`,
+    ),
   };
 }

@@ -95,7 +95,7 @@ export const standingRegion = memberSetup.createStateConfig({
           always: 'remembering',
         },
         remembering: {
-          description: 'Writes the member id, cluster id and lineage to the identity file (S8).',
+          description: 'Writes the member ID, cluster ID and lineage to the identity file (S8).',
           invoke: {
             id: 'rememberIdentity',
             src: 'writeIdentity',

@@ -34,7 +34,10 @@ export function promotionRequest(context: MemberContext): EffectInput<'changeMem
   return {
     ...changeRequest(context),
     change: { kind: 'promote', memberId: ownStatus(context)?.memberId ?? '' },
-    ...because('S13', 'this learner has stayed within the lag of its leader for the stated time'),
+    ...because(
+      'S13',
+      'this learner has caught up, and has stayed close to the leader for long enough',
+    ),
   };
 }
 
@@ -45,17 +48,14 @@ export function moveRequest(context: MemberContext): EffectInput<'changeMembersh
     ...changeRequest(context),
     endpoints: [clientUrl],
     change: { kind: 'move', memberId: identity.memberId ?? '', peerUrl, isUnheard: false },
-    ...because('S10', `whoever joins this member would look for it elsewhere than at ${peerUrl}`),
+    ...because('S10', `the member list must show ${peerUrl}, or new members cannot reach this one`),
   };
 }
 
 export function meetPeersRequest({ identity }: MemberContext): EffectInput<'meetPeers'> {
   return {
     identity,
-    ...because(
-      'S25',
-      `an operator wants a cluster of ${identity.wantedSize}, and this node is alone`,
-    ),
+    ...because('S25', `this single-node cluster is growing to ${identity.wantedSize} members`),
   };
 }
 
@@ -70,8 +70,11 @@ export function recordRequest(context: MemberContext): EffectInput<'recordCluste
     record: recordOf(context, lineage),
     restored: plan?.snapshot ?? null,
     ...(plan?.snapshot
-      ? because('S5', 'what e2d wrote before the snapshot is no longer so, and watchers must know')
-      : because('S7', 'nodes of another cluster size must be able to see that they are')),
+      ? because(
+          'S5',
+          'e2d’s keys in the snapshot are outdated, and watchers must notice the restore',
+        )
+      : because('S7', 'other nodes need the cluster record to check the cluster size')),
   };
 }
 
@@ -81,7 +84,7 @@ export function recordRequest(context: MemberContext): EffectInput<'recordCluste
 export function keptRecordRequest(context: MemberContext): EffectInput<'keepRecord'> {
   return {
     record: recordOf(context, context.identity.lineage ?? ''),
-    ...because('S22', 'clients may delete what e2d has written of this cluster'),
+    ...because('S22', 'a client may delete or overwrite the cluster record'),
   };
 }
 
@@ -105,7 +108,7 @@ function parentOf(lineage: string | undefined): LineageParent | undefined {
 export function settledPinRequest(context: MemberContext): EffectInput<'writeIdentity'> {
   return {
     identity: settledIdentity(context),
-    ...because('S8', 'a member that loses its disk must know that it was one'),
+    ...because('S8', 'if the disk is lost, this node must remember that it was a member'),
   };
 }
 
@@ -118,14 +121,14 @@ export function reachRequest({ data, identity }: MemberContext): EffectInput<'re
   return {
     requiredSize: identity.requiredSize,
     ...(servedWithout === undefined ? {} : { servedWithout }),
-    ...because('S2', 'an older copy of its disk must be told from it'),
+    ...because('S2', 'the raft log position is needed to detect an older copy of the disk'),
   };
 }
 
 export function publishRequest({ identity }: MemberContext): EffectInput<'publishCertificates'> {
   return {
     member: { id: identity.memberId ?? '', name: identity.name },
-    ...because('S18', 'no change of authorities may lock anybody out'),
+    ...because('S18', 'a CA rotation must not lock out any node'),
   };
 }
 

@@ -95,26 +95,23 @@ export function removalRequest(context: MembershipContext): EffectInput<'changeM
   function reasonOfRemoval(kind: RemovalGround['kind'] | undefined) {
     switch (kind) {
       case 'staleLearner':
-        return because('S13', `learner ${name} has not caught up for ${since}`);
+        return because('S13', `learner ${name} has failed to catch up for ${since}`);
       case 'ordered':
-        return because('S25', `by an operator's order ${name} is the next to leave`);
+        return because('S25', `${name} is the next member to leave at an operator's request`);
       default:
-        return because(
-          'S11',
-          `member ${name} has been missing for ${since} by every kind of evidence`,
-        );
+        return because('S11', `all checks have shown member ${name} as down for ${since}`);
     }
   }
 }
 
 export function concludeSizeRequest({ identity }: MembershipContext): EffectInput<'concludeSize'> {
   const { wantedSize: size = identity.requiredSize } = identity;
-  return { size, ...because('S25', `the cluster has the ${size} members that were ordered`) };
+  return { size, ...because('S25', `the cluster has reached its desired size of ${size}`) };
 }
 
 export function concludeSettingsRequest({
   identity,
 }: MembershipContext): EffectInput<'concludeSettings'> {
   const settings = nextSettings(identity);
-  return { settings, ...because('S25', 'every member’s etcd runs with the settings ordered') };
+  return { settings, ...because('S25', 'every member runs with the desired settings') };
 }

@@ -56,7 +56,8 @@ export const membershipActors = {
     ChangeOutcome
   >('Removes this node’s dead member and adds the node as a learner, under one lock.', {
     words: ({ memberId }, { nameOf }) =>
-      `replaced member ${nameOf(memberId)}, whose data is gone, by an empty one in the same place`,
+      `replaced member ${nameOf(memberId)}, which lost its data, with a new member at the same ` +
+      'address',
     removes: ({ memberId }) => memberId,
   }),
   changeMembership: effect<ChangeRequest & { readonly change: MembershipChange }, ChangeOutcome>(
@@ -79,12 +80,15 @@ function describeMembershipChange(change: MembershipChange, { node, nameOf }: Wi
     case 'remove':
       return `removed member ${nameOf(change.memberId)}`;
     case 'promote':
-      return `made ${nameOf(change.memberId)} a voter`;
+      return `promoted ${nameOf(change.memberId)} to a voter`;
     case 'move':
-      return `listed member ${nameOf(change.memberId)} at ${change.peerUrl}`;
+      return `changed the peer URL of member ${nameOf(change.memberId)} to ${change.peerUrl}`;
     case 'relist':
-      return `listed member ${nameOf(change.memberId)} at ${change.peerUrls.join(' and ')}`;
+      return (
+        `changed the peer URLs of member ${nameOf(change.memberId)} to ` +
+        `${change.peerUrls.join(' and ')}`
+      );
     case 'addLearner':
-      return `had ${node} join the cluster, as a learner first`;
+      return `added ${node} to the cluster as a learner`;
   }
 }

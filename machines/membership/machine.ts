@@ -137,7 +137,10 @@ const active = chart.createStateConfig({
         src: 'handOverLeadership',
         input: ({ context: { identity } }) => ({
           passedBy: (identity.leaving ?? []).map(({ id }) => id),
-          ...because('S25', 'the leader is told to leave, and nobody is to wait for a new one'),
+          ...because(
+            'S25',
+            'transferring leadership before this member is removed avoids an election',
+          ),
         }),
         onDone: { target: 'cooldown' },
         onError: {

@@ -19,7 +19,9 @@ export function refuseCapped(
   if (removals < maxRemovalsPerHour) return refuseRepeatedDiskLoss(lostBefore, maxRemovalsPerHour);
   return {
     rule: 'S14',
-    sentence: `${removals} members were removed in the last hour, and the cap is ${maxRemovalsPerHour}`,
+    sentence:
+      `the hourly limit on removals is reached (${removals} removed, limit ` +
+      `${maxRemovalsPerHour})`,
     ...advise(
       raiseCap(removals + 1, 'Restart e2d with a higher --max-removals-per-hour, or wait an hour.'),
     ),
@@ -40,7 +42,9 @@ function refuseRepeatedDiskLoss(lost: LostBefore | undefined, cap: number): Refu
   if (leftMs <= 0) return null;
   return {
     rule: 'S14',
-    sentence: `this disk was lost ${times} times within the hour before, and is replaced again in ${inWords(leftMs)}`,
+    sentence:
+      `this node lost its disk ${times} times within an hour, so its member is replaced again ` +
+      `only in ${inWords(leftMs)}`,
     ...advise(
       takeAction('repair-disk', 'Find out why this machine loses its disk.'),
       raiseCap(times + 1, 'To replace it now, restart e2d with a higher --max-removals-per-hour.'),

@@ -75,7 +75,7 @@ export function refuseWithoutMajority({ peers, ...size }: ClusterEvidence): Refu
   if (alive >= quorumOf(requiredSize)) return null;
   return {
     rule: 'S10',
-    sentence: `only ${alive} of ${requiredSize} required nodes are alive in gossip, which is no majority`,
+    sentence: `gossip has no majority: only ${alive} of ${requiredSize} required nodes are alive`,
   };
 }
 
@@ -94,7 +94,9 @@ function refuseUncounted(
   if (missing <= 0) return null;
   return {
     rule: 'S14',
-    sentence: `the database is full, so that removals cannot be counted, and member ${change.memberId} stays until the ${missing} that are missing were replaced`,
+    sentence:
+      `member ${change.memberId} is not removed until the members removed earlier (${missing}) ` +
+      'are replaced, because removals cannot be counted while the database is full',
   };
 }
 
@@ -105,7 +107,7 @@ function refuseWithoutQuorum(evidence: ClusterEvidence): Refusal | null {
   if (quorumMargin(healthy, voters) >= 0) return null;
   return {
     rule: 'S11',
-    sentence: `only ${healthy} of ${voters} voters are healthy, which is no quorum`,
+    sentence: `there is no quorum: only ${healthy} of ${voters} voters are healthy`,
   };
 }
 
@@ -122,7 +124,7 @@ function refuseAddition(peerUrl: string, evidence: ClusterEvidence): Refusal | n
   if (members.length >= seats) {
     return {
       rule: 'S13',
-      sentence: `the cluster has all of its ${seats} members (${members.length} listed)`,
+      sentence: `the cluster already has all ${seats} members (${members.length} listed)`,
     };
   }
   const misplaced =
@@ -152,7 +154,9 @@ function refuseWhileMemberIsMisplaced(
   const listed = member.peerUrls.join(', ');
   return {
     rule: 'S13',
-    sentence: `${node.name} is listed at ${listed} and is at ${node.peerUrl}, which is put right first`,
+    sentence:
+      `${node.name} is listed at ${listed} but runs at ${node.peerUrl}, and its peer URL must ` +
+      'be updated first',
   };
 }
 
@@ -165,7 +169,9 @@ function refuseWhileAddressIsShared(members: readonly Member[]): Refusal | null 
       members.slice(0, at).some((one) => isListedAt(one, url)),
     );
     if (url === undefined) continue;
-    const sentence = `two members are listed at ${url}, until the one that left it is found elsewhere or removed`;
+    const sentence =
+      `two members are listed at ${url}, and the one that has moved must be updated or removed ` +
+      'first';
     return { rule: 'S13', sentence };
   }
   return null;
@@ -177,7 +183,9 @@ function refuseSecondLearner(members: readonly Member[], except?: string): Refus
   if (!learner) return null;
   return {
     rule: 'S13',
-    sentence: `member ${memberName(learner)} is a learner still, and there is never a second`,
+    sentence:
+      `member ${memberName(learner)} is still a learner, and only one learner is ` +
+      'allowed at a time',
   };
 }
 
@@ -195,14 +203,18 @@ function refusePromotion(
   if (!own || committed === undefined) {
     return {
       rule: 'S13',
-      sentence: `the lag of learner ${memberName(member)} is unknown: ${own ? 'no voter answers' : 'it does not answer'}`,
+      sentence:
+        `the lag of learner ${memberName(member)} is unknown, because ` +
+        `${own ? 'no voter is reachable' : 'it is unreachable'}`,
     };
   }
   const lag = committed - own.raftAppliedIndex;
   if (lag <= policy.learnerLagMaxEntries) return null;
   return {
     rule: 'S13',
-    sentence: `learner ${memberName(member)} is ${lag} entries behind its leader, more than ${policy.learnerLagMaxEntries}`,
+    sentence:
+      `learner ${memberName(member)} is ${lag} entries behind the leader, and the limit is ` +
+      `${policy.learnerLagMaxEntries}`,
   };
 }
 
@@ -263,7 +275,9 @@ function refuseWithoutEvidence(
   if (heldMs < policy.healthCheckTimeoutMs) {
     return {
       rule: 'S11',
-      sentence: `member ${memberName(member)} is missing for ${inWords(heldMs)}, less than ${inWords(policy.healthCheckTimeoutMs)}`,
+      sentence:
+        `member ${memberName(member)} has been down for ${inWords(heldMs)}, less than the ` +
+        `timeout of ${inWords(policy.healthCheckTimeoutMs)}`,
     };
   }
   if (aliveInGossip(member, evidence)) {
@@ -272,7 +286,7 @@ function refuseWithoutEvidence(
   if (!unreachableForAll(member, evidence)) {
     return {
       rule: 'S11',
-      sentence: `not every node that could tell says that the endpoints of member ${memberName(member)} are silent`,
+      sentence: `not all nodes confirm that member ${memberName(member)} is unreachable`,
     };
   }
   return refuseHeardByLeader(member, evidence);
@@ -290,13 +304,15 @@ function refuseHeardByLeader(
     if (isTerminated) return null;
     return {
       rule: 'S11',
-      sentence: `the leader cannot be asked whether member ${memberName(member)} still follows it`,
+      sentence: `cannot ask the leader whether member ${memberName(member)} still follows it`,
     };
   }
   if (!followsLeader(member.id, raft)) return null;
   return {
     rule: 'S11',
-    sentence: `member ${memberName(member)} still follows the leader: only its client and gossip ports are silent`,
+    sentence:
+      `member ${memberName(member)} still follows the leader, although its client and gossip ` +
+      'ports are unreachable',
   };
 }
 
@@ -315,19 +331,23 @@ function refuseForeignAddress(
   if (statuses[member.id]) {
     return {
       rule: 'S12',
-      sentence: `member ${memberName(member)}, which is listed at ${peerUrl}, answers`,
+      sentence: `member ${memberName(member)} at ${peerUrl} is still responding`,
     };
   }
   const node = nodeWithDataOf(member, peers);
   if (node) {
-    const sentence = `member ${memberName(member)} has its data on ${node.name}, which is at ${node.peerUrl} now`;
+    const sentence =
+      `the data of member ${memberName(member)} is on ${node.name}, which is now at ` +
+      `${node.peerUrl}`;
     return { rule: 'S12', sentence };
   }
   // A host name may pass to a new machine while the old one, unreachable from here, still votes.
   if (isHeardByOthers(member.id, { statuses, raft })) {
     return {
       rule: 'S12',
-      sentence: `member ${memberName(member)}, which is listed at ${peerUrl}, is heard by the others: it lives on another machine`,
+      sentence:
+        `member ${memberName(member)} is listed at ${peerUrl}, but is running on another ` +
+        'machine that the other members still reach',
       ...advise(
         takeAction(
           'stop-node',
@@ -356,7 +376,7 @@ function refuseYoungLearner(
   policy: MembershipPolicy,
 ): Refusal | null {
   if (!member.learner) {
-    return { rule: 'S13', sentence: `member ${memberName(member)} is a voter by now` };
+    return { rule: 'S13', sentence: `member ${memberName(member)} is already a voter` };
   }
   if (heldMs >= policy.learnerTimeoutMs) return null;
   return {
@@ -382,6 +402,8 @@ export function refuseLostMargin(
   if (after >= 0 && after >= before && votersOf(remaining).length > 0) return null;
   return {
     rule: 'S11',
-    sentence: `without member ${memberName(member)} the cluster could lose ${Math.max(after, 0)} voters, now ${before}`,
+    sentence:
+      `removing member ${memberName(member)} would leave a failure tolerance of ` +
+      `${Math.max(after, 0)} (now ${before})`,
   };
 }

@@ -17,7 +17,9 @@ export function refuseDefragmentation(sight: Sight): Refusal | null {
   const { hazard, version } = concern;
   return {
     rule: 'S23',
-    sentence: `with etcd ${version} ${hazard.sentence}, as ${memberName(receiver)} may do now`,
+    sentence:
+      `${memberName(receiver)} may be receiving a snapshot, and with etcd ${version}, ` +
+      `${hazard.sentence}`,
   };
 }
 
@@ -37,7 +39,9 @@ export function refuseUpdateOf(members: readonly Member[], sight: Sight): Refusa
   const { hazard, version } = concern;
   return {
     rule: 'S23',
-    sentence: `member ${memberName(learner)} is a learner, and with etcd ${version} ${hazard.sentence}`,
+    sentence:
+      `member ${memberName(learner)} is a learner, and with etcd ${version}, ` +
+      `${hazard.sentence}`,
   };
 }
 
@@ -50,7 +54,10 @@ export function whyNoAddition(sight: Sight): string | null {
   const concern = silent && blockedBy('membership', versionsOf(sight));
   if (!silent || !concern) return null;
   const { hazard, version } = concern;
-  return `${memberName(silent)} does not answer, and with etcd ${version} ${hazard.sentence} (S23): ${hazard.remedy}`;
+  return (
+    `${memberName(silent)} is unreachable, and with etcd ${version}, ${hazard.sentence} (S23). ` +
+    `To continue, ${hazard.remedy}`
+  );
 }
 
 function versionsOf({ statuses }: Sight): readonly string[] {

@@ -23,11 +23,13 @@ export function refuseMove(
   if (isListedAt(member, peerUrl)) return hazard;
   const listed = member.peerUrls.join(', ');
   if (isUnheard && (statuses[memberId] || (raft && followsLeader(memberId, raft)))) {
-    const sentence = `member ${memberName(member)} lives at ${listed}, so that its data at ${peerUrl} is a copy`;
+    const sentence =
+      `member ${memberName(member)} is running at ${listed}, so the data at ` +
+      `${peerUrl} is a copy`;
     return { rule: 'S22', sentence };
   }
   if (isUnheard && raft === null) {
-    const sentence = `the leader cannot be asked whether member ${memberName(member)} lives elsewhere`;
+    const sentence = `cannot ask the leader whether member ${memberName(member)} runs elsewhere`;
     return { rule: 'S11', sentence };
   }
   const node = members.length === 1 ? undefined : nodeOf(member, evidence);
@@ -52,7 +54,7 @@ function refuseTakenAddress(
     const node = nodeOf(holder, evidence);
     const isThere = node ? isSameAddress(node.peerUrl, peerUrl) : evidence.statuses[holder.id];
     if (!isThere) continue;
-    const who = node ? `${node.name} is alive there` : 'it answers';
+    const who = node ? `${node.name} is running there` : 'is still responding';
     return {
       rule: 'S12',
       sentence: `member ${memberName(holder)} is listed at ${peerUrl}, and ${who}`,

@@ -18,11 +18,11 @@ export function howLong(
   { leftMs, isEndless, at }: PauseReport,
   inWords: (spanMs: number) => string,
 ): string {
-  if (isEndless) return ` without an end${at === undefined ? '' : `, ordered ${at}`}`;
+  if (isEndless) return ` indefinitely${at === undefined ? '' : `, requested ${at}`}`;
   return leftMs === null ? '' : ` for another ${inWords(leftMs)}`;
 }
 
 /** Returns text such as `by ann@db1 (moving racks)`, for a message about a pause. */
 export function byWhom({ by, why }: Pause): string {
-  return `by ${by ?? 'somebody'} (${why ?? 'what for cannot be read'})`;
+  return `by ${by ?? 'an unknown operator'} (${why ?? 'reason unreadable'})`;
 }

@@ -63,7 +63,9 @@ function refuseBeforeNewcomer({
   if (newcomer === undefined) return null;
   return {
     rule: 'S14',
-    sentence: `${newcomer.name} is about to join, and without one of two members nobody could write`,
+    sentence:
+      `${newcomer.name} must join first, because stopping one of two members would block ` +
+      'writes',
   };
 }
 
@@ -72,7 +74,9 @@ function refuseChangeUnderWay({ members }: ClusterEvidence): Refusal | null {
   if (learner === undefined) return null;
   return {
     rule: 'S14',
-    sentence: `member ${memberName(learner)} is a learner still, and other work waits for it`,
+    sentence:
+      `member ${memberName(learner)} is still a learner, and must be promoted or ` +
+      'removed first',
   };
 }
 
@@ -87,6 +91,6 @@ function refuseWhileVoterIsUnhealthy(
   if (ill === undefined) return null;
   return {
     rule: 'S14',
-    sentence: `member ${memberName(ill)} is not healthy, and two would be away at once`,
+    sentence: `member ${memberName(ill)} is unhealthy, and only one member may be down at a time`,
   };
 }

@@ -17,11 +17,13 @@ export function refuseRepeatedAddition(
   peerUrl: string,
   { unfinishedAdditions }: Pick<ClusterEvidence, 'unfinishedAdditions'>,
 ): Refusal | null {
-  const vain = unfinishedAdditions.filter((url) => url === peerUrl).length;
-  if (vain < maxFailedAdditionsPerHour) return null;
+  const failed = unfinishedAdditions.filter((url) => url === peerUrl).length;
+  if (failed < maxFailedAdditionsPerHour) return null;
   return {
     rule: 'S14',
-    sentence: `${peerUrl} was added ${vain} times in the last hour and never became a voter, and the cap is ${maxFailedAdditionsPerHour}`,
+    sentence:
+      `${peerUrl} was added ${failed} times in the last hour and never became a voter (the ` +
+      `limit is ${maxFailedAdditionsPerHour})`,
     ...advise(
       takeAction(
         'fix-cause',
@@ -51,6 +53,7 @@ export function refuseTwoMemberCluster(
   return {
     rule: 'S13',
     sentence:
-      'with two members the loss of either would stop the cluster: it grows once another node is here',
+      'waiting for a third node before growing, because a two-member cluster stops if either ' +
+      'member fails',
   };
 }

@@ -27,7 +27,9 @@ export function refuseUselessRemoval(
   const name = memberName(member);
   return {
     rule: 'S11',
-    sentence: `${name} is gone, and stays a member until there is a node to take its place: without it the cluster could lose no more members than now`,
+    sentence:
+      `${name} is down, but stays a member until another node can replace it. Removing it now ` +
+      'would not improve failure tolerance',
     ...advise(
       takeAction('start-members', `Start ${name} again, or start e2d on a new machine.`),
       takeAction(

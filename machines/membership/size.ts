@@ -131,14 +131,14 @@ export function departingMember(sight: ResizeFacts): Member | undefined {
   if (wantedSize === undefined && leaving === undefined) return undefined;
   const [learner] = learnersOf(members);
   const serving = servingVoters(sight);
-  const ill = votersOf(members).filter((member) => !serving.includes(member));
+  const unhealthy = votersOf(members).filter((member) => !serving.includes(member));
   if (wantedSize !== undefined && members.length > wantedSize) {
-    return learner ?? ill[0] ?? departureOrder(sight)[0];
+    return learner ?? unhealthy[0] ?? departureOrder(sight)[0];
   }
   if (members.length === 1 || (learner !== undefined && !mayLeaveNow(learner, sight))) {
     return undefined;
   }
-  const candidates = learner ? [learner] : ill.length > 0 ? ill : departureOrder(sight);
+  const candidates = learner ? [learner] : unhealthy.length > 0 ? unhealthy : departureOrder(sight);
   return candidates.find((member) => mayLeaveNow(member, sight));
 }
 
@@ -158,13 +158,13 @@ function departureOrder(sight: ResizeFacts): readonly Member[] {
   const committed = committedIndex(statuses) ?? 0;
   const isFarBehind = ({ id }: Member) =>
     Number(committed - (statuses[id]?.raftAppliedIndex ?? 0) > usualLagEntries);
-  const told = (member: Member) => Number(mayLeaveNow(member, sight));
+  const mayLeave = (member: Member) => Number(mayLeaveNow(member, sight));
   const leaderId = leaderStatus(statuses)?.memberId;
   return servingVoters(sight)
     .filter(({ id }) => leaderId !== undefined && id !== leaderId)
     .toSorted(
       (a, b) =>
-        told(b) - told(a) ||
+        mayLeave(b) - mayLeave(a) ||
         neighbours(b) - neighbours(a) ||
         isFarBehind(b) - isFarBehind(a) ||
         (a.id < b.id ? -1 : 1),
@@ -193,13 +193,13 @@ export function refuseDeparture(member: Member, evidence: ClusterEvidence): Refu
   const next = departingMember(evidence);
   const refused = (sentence: string): Refusal => ({ rule: 'S25', sentence });
   if (next === undefined) {
-    return refused(`none of the cluster’s ${members.length} members is to leave now`);
+    return refused(`none of the ${members.length} members is due to leave now`);
   }
   if (next.id !== member.id) {
-    return refused(`${memberName(next)} is to leave the cluster before ${memberName(member)}`);
+    return refused(`${memberName(next)} must leave the cluster before ${memberName(member)}`);
   }
   if (!isLocked) {
-    return refused('the database is full, so that nobody can take the lock on membership');
+    return refused('the membership lock cannot be taken while the database is full');
   }
   return null;
 }

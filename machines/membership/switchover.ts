@@ -76,27 +76,29 @@ function refuseNextLeader(to: Member, leader: Member, sight: Sight): SwitchoverR
   const name = memberName(to);
   if (to.learner) {
     return refused('learner', {
-      sentence: `${name} is a learner, and only a voter can lead.`,
-      remedy: 'e2d gives it its vote once it has caught up; until then name a voter.',
+      sentence: `${name} is a learner, and only a voter can be the leader.`,
+      remedy: 'Choose a voter, or wait until e2d has promoted this learner.',
     });
   }
   const status = sight.statuses[to.id];
   if (status?.leaderId !== leader.id) {
     return refused('unhealthy', {
-      sentence: `${name} ${describeUnhealthyVoter(status, leader)}, and so cannot take over.`,
-      remedy: 'Look at "e2d status", or leave --to out: then a healthy voter takes over.',
+      sentence:
+        `${name} cannot become the leader, because it ` +
+        `${describeUnhealthyVoter(status, leader)}.`,
+      remedy: 'Run "e2d status" to see why, or omit --to to let e2d choose a healthy voter.',
     });
   }
   const behind = (committedIndex(sight.statuses) ?? 0) - status.raftAppliedIndex;
   if (behind <= usualLagEntries) return null;
   return refused('lagging', {
-    sentence: `${name} is ${behind} entries behind, and writes would wait until it has caught up.`,
+    sentence: `${name} is ${behind} entries behind, so writes would stall until it catches up.`,
     remedy: `Try again once it is within ${usualLagEntries} entries of ${memberName(leader)}.`,
   });
 }
 
 function describeUnhealthyVoter(status: MemberStatus | undefined, leader: Member): string {
-  return status === undefined ? 'does not answer' : `does not follow ${memberName(leader)}`;
+  return status === undefined ? 'is unreachable' : `does not follow ${memberName(leader)}`;
 }
 
 function withoutQuorum({ members, statuses }: Sight): SwitchoverRefusal {
@@ -104,35 +106,43 @@ function withoutQuorum({ members, statuses }: Sight): SwitchoverRefusal {
   const silent = voters.filter(({ id }) => statuses[id] === undefined);
   if (voters.length - silent.length >= quorumOf(voters.length)) {
     return refused('noQuorum', {
-      sentence: 'The cluster has no quorum: no leader is followed by a majority of its voters.',
-      remedy: 'Try again in some seconds; if it stays so, "e2d status" says what is missing.',
+      sentence: 'The cluster has no quorum: a majority of its voters does not agree on a leader.',
+      remedy: 'Try again in a few seconds. If that fails, run "e2d status" to see why.',
     });
   }
   return refused('noQuorum', {
-    sentence: `No quorum is seen from here: of ${voters.length} voters, ${namesOf(silent)} gave no answer.`,
-    remedy: 'Bring them back first, or run the command where they can be reached.',
+    sentence:
+      `Cannot reach a quorum of the ${voters.length} voters from this machine. Unreachable: ` +
+      `${namesOf(silent)}.`,
+    remedy: 'Start those members, or run the command on a machine that can reach them.',
   });
 }
 
 function leaderSilent(leader: Member): SwitchoverRefusal {
   const name = memberName(leader);
   return refused('leaderSilent', {
-    sentence: `${name} leads, and does not answer here, so that it cannot be told to hand over.`,
+    sentence:
+      `Cannot transfer leadership, because the leader ${name} is unreachable from this ` +
+      'machine.',
     remedy: `Run the command on the machine of ${name}.`,
   });
 }
 
 function unknownMember(wanted: string, { members }: Sight): SwitchoverRefusal {
   return refused('unknownMember', {
-    sentence: `The cluster has no member ${JSON.stringify(wanted)}, only ${namesOf(members)}.`,
-    remedy: 'Name one of them, or leave --to out: then the one whose log is furthest takes over.',
+    sentence:
+      `The cluster has no member ${JSON.stringify(wanted)}. Its members are ` +
+      `${namesOf(members)}.`,
+    remedy: 'Choose one of them, or omit --to to let e2d choose the most up-to-date voter.',
   });
 }
 
 function onlyVoter(leader: Member): SwitchoverRefusal {
   return refused('onlyVoter', {
-    sentence: `${memberName(leader)} is the only voter, and nobody can take over from it.`,
-    remedy: 'Its clients wait while it is away: take a snapshot first, with "e2d snapshot save".',
+    sentence: `Cannot transfer leadership, because ${memberName(leader)} is the only voter.`,
+    remedy:
+      'The cluster is unavailable while that member is down. Run "e2d snapshot save" before ' +
+      'you stop it.',
   });
 }
 

@@ -48,7 +48,7 @@ const awaitMachinesGone = {
   src: 'awaitMachinesGone',
   input: ({ context }: { readonly context: SupervisorContext }) => ({
     machines: machinesMissed(context),
-    ...because('S2', 'a machine that is gone for good does not come back with its data'),
+    ...because('S2', 'a machine that is permanently gone cannot return with newer data'),
   }),
   onDone: membersAreLost,
   onError: {
@@ -169,7 +169,7 @@ export const deciding = nodeSetup.createStateConfig({
     },
     noting: {
       description:
-        'Records that this node waits next to a cluster that it does not belong to (S2).',
+        'Records that this node is a standby for a cluster that it does not belong to (S2).',
       invoke: {
         id: 'noteCluster',
         src: 'writeIdentity',

@@ -103,7 +103,7 @@ export function takenBackRequest({
 }: Pick<NodeContext, 'identity'>): EffectInput<'writeIdentity'> {
   return {
     identity: beforeLaunch(identity),
-    ...because('S7', 'etcd ended before it wrote anything, so the plan is still to be launched'),
+    ...because('S7', 'etcd exited before it wrote anything, so the plan must be launched again'),
   };
 }
 

@@ -110,7 +110,7 @@ const machine = nodeSetup.createMachine({
       invoke: {
         id: 'prepare',
         src: 'prepare',
-        input: because('S18', 'a node finds its place by looking, not by remembering'),
+        input: because('S18', 'at every start, e2d checks the actual state of the node'),
         onDone: [
           {
             guard: withOutput('shutdownCheckIsPending'),

@@ -50,7 +50,10 @@ export function standByRequest(context: SupervisorContext): EffectInput<'writeId
   const cluster = neighbouringCluster(context);
   return {
     identity: cluster === null ? identity : { ...identity, standsBy: cluster },
-    ...because('S2', `cluster ${cluster?.clusterId} is there, and may come back with its data`),
+    ...because(
+      'S2',
+      `cluster ${cluster?.clusterId} exists, and may return with its data after an outage`,
+    ),
   };
 }
 
@@ -85,7 +88,11 @@ export function successorRequest(context: SupervisorContext): EffectInput<'write
   const successor = successorIn(context, answer) ?? rivalIn(context, applicableAnswer(context));
   return {
     identity: successor === null ? identity : { ...identity, supersededBy: successor },
-    ...because('S15', `cluster ${successor?.clusterId} took the place of ours, and may be back`),
+    ...because(
+      'S15',
+      `cluster ${successor?.clusterId} has replaced this node's cluster, and may be ` +
+        'unreachable at the next start',
+    ),
   };
 }
 
@@ -109,8 +116,8 @@ export function yieldRequest(context: SupervisorContext): EffectInput<'stopEtcd'
     graceMs: settings.stopGraceMs,
     ...because(
       'S15',
-      `cluster ${successor} was restored from lineage ${identity.lineage} ` +
-        `while this one did not serve, and takes writes`,
+      `cluster ${successor} was restored from lineage ${identity.lineage} while this cluster ` +
+        'was down, and now accepts writes',
     ),
   };
 }

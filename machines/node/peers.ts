@@ -32,14 +32,14 @@ export function recordPeers(
 /** Applies new facts about this node's cluster, and sorts nodes into peers and strangers again. */
 export function withClusterFacts(
   context: SupervisorContext,
-  news: Partial<Pick<NodeContext, 'identity' | 'answer'>>,
+  update: Partial<Pick<NodeContext, 'identity' | 'answer'>>,
 ): SupervisorUpdate {
   const peers = [...context.peers, ...context.strangers].sort((a, b) =>
     a.nodeId < b.nodeId ? -1 : 1,
   );
   const { unheard, undiscovered } = context;
   const seen = { peers, unheard, undiscovered };
-  return { ...news, ...recordPeers({ ...context, ...news }, seen) };
+  return { ...update, ...recordPeers({ ...context, ...update }, seen) };
 }
 
 export function recordAnswer(context: SupervisorContext, answer: ClusterAnswer): SupervisorUpdate {
@@ -71,5 +71,5 @@ export function gossipKeysAreNew(
 
 export function gossipKeysRequest(event: NodeEvent | Message): EffectInput<'useGossipKeys'> {
   const ids = event.type === 'gossipKeys.read' ? event.reading.inFile : [];
-  return { ids, ...because('S22', 'the gossip key file holds other keys than are in use') };
+  return { ids, ...because('S22', 'the keys in the gossip key file have changed') };
 }

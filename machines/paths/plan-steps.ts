@@ -61,7 +61,10 @@ export function planPinRequest(context: PlanContext): EffectInput<'writeIdentity
     : (['S7', 'bootstrap'] as const);
   return {
     identity: identityAfterStep(context),
-    ...because(rule, `to ${step?.kind} ${kind} plan ${plan?.id} it is pinned on disk first`),
+    ...because(
+      rule,
+      `the "${step?.kind}" step of ${kind} plan ${plan?.id} must be saved to disk first`,
+    ),
   };
 }
 

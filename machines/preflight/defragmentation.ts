@@ -14,7 +14,7 @@ const code = 'E2D_DEFRAG_HELD_UP';
 export function refuseDefragmentationNow(evidence: ClusterEvidence): Refusal | null {
   const whileFull: Refusal = {
     rule: 'S14',
-    sentence: 'the database is full, and e2d frees space in it first',
+    sentence: 'the database is full, and e2d must free space in it first',
   };
   const refusal =
     refusePaused(evidence) ?? refuseSecondUnavailable(evidence) ?? refuseDefragmentation(evidence);

@@ -20,7 +20,7 @@ export function binaryRequest(context: RestartContext): EffectInput<'fetchEtcd'>
     ? {
         version,
         flags,
-        ...because('S23', `by an operator’s order every member gets etcd ${version}`),
+        ...because('S23', `an operator requested etcd ${version} for all members`),
       }
     : fetchForCopy(context, { version, isOwn: false });
 }
@@ -38,7 +38,7 @@ export function fetchForCopy(
   return {
     version,
     order: { plan, isOwn },
-    ...because('S2', `clients are shut out only once every node has etcd ${version}`),
+    ...because('S2', `every node must have etcd ${version} before writes are blocked`),
   };
 }
 
@@ -48,7 +48,7 @@ export function storageRequest(context: RestartContext): EffectInput<'lowerStora
   return {
     minor,
     isBegun: statuses.some(({ version }) => minorOf(version) === minor),
-    ...because('S23', `by an operator’s order etcd ${minor} is to go on with this data`),
+    ...because('S23', `an operator requested a downgrade to etcd ${minor}`),
   };
 }
 
@@ -67,8 +67,8 @@ export function lockRequest(context: RestartContext): EffectInput<'takeTurn'> {
     ...because(
       'S14',
       etcdHasOutdatedCas(context)
-        ? 'etcd trusts other authorities than its files name, until it starts anew'
-        : 'by an operator’s order etcd is to start anew, as on every member',
+        ? 'the CA files have changed, and etcd loads them only when it starts'
+        : 'an operator requested a change that needs a rolling restart',
     ),
   };
 }
@@ -76,7 +76,7 @@ export function lockRequest(context: RestartContext): EffectInput<'takeTurn'> {
 export function releaseRequest({ restart }: RestartContext): EffectInput<'yieldTurn'> {
   return {
     leaseId: restart.turn?.leaseId ?? '',
-    ...because('S14', 'etcd serves again, so that the next member may have its turn'),
+    ...because('S14', 'etcd is serving again, so the next member may restart'),
   };
 }
 
@@ -87,16 +87,18 @@ export function restartStopRequest(
   const { turn } = restart;
   const untilMs = turn === null ? 0 : turn.untilMs;
   const isAlone = turn !== null && turn.leaseId === null;
-  const cause = etcdHasOutdatedCas(context) ? 'with other authorities' : 'by an operator’s order';
+  const cause = etcdHasOutdatedCas(context)
+    ? 'to load the changed CA files'
+    : 'at an operator’s request';
   return {
     graceMs: settings.stopGraceMs,
     ...(untilMs === null ? {} : { untilMs }),
     ...because(
       'S14',
       isAlone
-        ? 'etcd has no quorum, and trusts other authorities than its files name: ' +
-            'nobody can grant a turn, and writes pause until most members have restarted'
-        : `it is the turn of this node to restart etcd ${cause}`,
+        ? 'etcd has no quorum and trusts outdated CAs, so it restarts without the restart ' +
+            'lock. Writes resume when a majority of members has restarted'
+        : `this node holds the restart lock, and restarts etcd ${cause}`,
     ),
   };
 }

@@ -171,7 +171,7 @@ export function versionToCopyFor({
   peers,
 }: Pick<NodeContext, 'order' | 'identity' | 'peers'>): string | null {
   if (order?.etcdVersion !== undefined) return order.etcdVersion;
-  const orderer = peers.find(
+  const requester = peers.find(
     ({ liveness, status, lineage, plan, etcdFetched }) =>
       liveness === 'alive' &&
       status === 'restoring' &&
@@ -179,7 +179,7 @@ export function versionToCopyFor({
       plan === null &&
       etcdFetched !== undefined,
   );
-  return orderer?.etcdFetched ?? null;
+  return requester?.etcdFetched ?? null;
 }
 
 /** Returns the etcd version to download now, or null. */
@@ -224,8 +224,8 @@ function isRefusedBy(member: Member, context: SettingsView): boolean {
   if (member.id === identity.memberId) {
     return (ownFallback(context) ?? ownBlocker(context)) !== null;
   }
-  const told = peers.find((peer) => isNodeOfMember(peer, member))?.refusedSettings;
-  return told === markOf(nextSettings(identity), member.id);
+  const reported = peers.find((peer) => isNodeOfMember(peer, member))?.refusedSettings;
+  return reported === markOf(nextSettings(identity), member.id);
 }
 
 /** The member's node reports that it runs with the requested settings. */
@@ -234,10 +234,10 @@ function runsAsRequested(
   { identity, startedWith, peers }: ClusterView<'startedWith'>,
 ): boolean {
   const isOwn = member.id === identity.memberId;
-  const told = isOwn
+  const reported = isOwn
     ? startedWith
     : peers.find((peer) => isNodeOfMember(peer, member))?.settingsMark;
-  return told === markOf(nextSettings(identity), member.id);
+  return reported === markOf(nextSettings(identity), member.id);
 }
 
 export function allRunAsRequested(context: ClusterView<'startedWith'>): boolean {
@@ -280,8 +280,8 @@ function fallbackMessages(context: SettingsView): readonly string[] {
   const others = (observation?.members ?? [])
     .filter((member) => member.id !== identity.memberId && isRefusedBy(member, context))
     .map((member) => {
-      const told = peers.find((peer) => isNodeOfMember(peer, member))?.fallback;
-      return `${memberName(member)} ${told ?? 'fell back: run "e2d status" there for the cause'}`;
+      const text = peers.find((peer) => isNodeOfMember(peer, member))?.fallback;
+      return `${memberName(member)} ${text ?? 'fell back. Run "e2d status" there for the cause'}`;
     });
   // Until the previous binary answers or fails, it is not known whether the fallback works.
   const isDecided = own !== null && (own.hasServed === true || own.failure !== undefined);

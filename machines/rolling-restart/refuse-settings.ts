@@ -8,8 +8,9 @@ export function refuseQuota(quota: string, databaseBytes: number): string | null
   const neededBytes = Math.ceil(databaseBytes * 1.25);
   if (Number(quota) > neededBytes) return null;
   return /^\d+$/.test(quota)
-    ? `the database has ${databaseBytes} bytes, and needs a quota of more than ${neededBytes}, not ${quota}`
-    : "etcd's --quota-backend-bytes is a number of bytes";
+    ? `the quota must be more than ${neededBytes} bytes, not ${quota}, because the database ` +
+        `already has ${databaseBytes} bytes`
+    : "etcd's --quota-backend-bytes must be a number of bytes";
 }
 
 /** Flags whose value is specific to one machine. */
@@ -29,7 +30,7 @@ const least: EtcdSettings['flags'] = {
 export function refuseSettings(flags: EtcdSettings['flags']): string | null {
   const own = perMachineFlags.find((flag) => flag in flags);
   if (own !== undefined) {
-    return `etcd's --${own} differs from machine to machine; use --etcd-extra-args there`;
+    return `etcd's --${own} is specific to each machine. Set it with --etcd-extra-args on each node`;
   }
   const limited = Object.keys(least).filter((flag) => flag in flags);
   const malformed = limited.find((flag) => Number.isNaN(Number(flags[flag])));
@@ -38,14 +39,20 @@ export function refuseSettings(flags: EtcdSettings['flags']): string | null {
   }
   const tooLow = limited.find((flag) => Number(flags[flag]) < Number(least[flag]));
   if (tooLow !== undefined) {
-    return `e2d needs an etcd with --${tooLow}=${least[tooLow]} or more`;
+    return `e2d needs etcd's --${tooLow} to be at least ${least[tooLow]}`;
   }
   const { heartbeat, election } = timeoutsIn({ flags });
   if (!(heartbeat > 0 && election > 0)) {
-    return "etcd's --heartbeat-interval and --election-timeout are numbers of milliseconds";
+    return (
+      "etcd's --heartbeat-interval and --election-timeout must be positive numbers of " +
+      'milliseconds'
+    );
   }
   if (election < 5 * heartbeat || election > 50_000) {
-    return `etcd wants an --election-timeout of at least five times the --heartbeat-interval, and at most 50000; that would be ${election}, and ${heartbeat}`;
+    return (
+      `etcd's --election-timeout (${election}) must be at least five times the ` +
+      `--heartbeat-interval (${heartbeat}), and at most 50000`
+    );
   }
   return null;
 }

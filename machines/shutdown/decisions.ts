@@ -83,7 +83,7 @@ export function lastChangesRequest(context: ShutdownContext): NodeEffects['store
     ...storeChangesRequest(context),
     areLast: true,
     ...(context.changes?.followed === undefined && lineage !== null && { lineage }),
-    ...because('S6', 'this node stops, and all others may do so too'),
+    ...because('S6', 'this node is stopping, and all other nodes may be stopping too'),
   };
 }
 
@@ -143,6 +143,6 @@ export function shutdownClaimRequest({ identity }: ClusterView): NodeObservers['
   return {
     lineage: identity.lineage ?? '',
     memberId: identity.memberId ?? '',
-    ...because('S29', 'new machines must not restore a cluster that runs again'),
+    ...because('S29', 'new machines must not restore a cluster that is running again'),
   };
 }

@@ -171,7 +171,7 @@ const active = chart.createStateConfig({
       invoke: {
         id: 'handOverLeadership',
         src: 'handOverLeadership',
-        input: because('S16', 'an orderly stop should cost the cluster no election'),
+        input: because('S16', 'transferring leadership before a graceful stop avoids an election'),
         onDone: { target: 'staying' },
         onError: {
           target: 'staying',
@@ -208,7 +208,7 @@ const active = chart.createStateConfig({
         src: 'stopEtcd',
         input: ({ context }) => ({
           graceMs: context.settings.stopGraceMs,
-          ...because('S16', 'an orderly stop of the service ends etcd too'),
+          ...because('S16', 'a graceful stop of e2d also stops etcd'),
         }),
         onDone: [
           { guard: 'launchNeverServed', target: 'takingBack' },
@@ -259,7 +259,7 @@ const active = chart.createStateConfig({
       invoke: {
         id: 'leaveGossip',
         src: 'leaveGossip',
-        input: because('S17', 'nobody should have to suspect a node that stops on purpose'),
+        input: because('S17', 'other nodes must not mistake a graceful stop for a failure'),
         onDone: { target: '#shutdown.active.done' },
         onError: {
           target: '#shutdown.active.done',
@@ -286,7 +286,7 @@ const active = chart.createStateConfig({
           invoke: {
             id: 'killEtcd',
             src: 'stopEtcd',
-            input: { graceMs: 0, ...because('S16', 'the operator asked twice') },
+            input: { graceMs: 0, ...because('S16', 'e2d received a second stop request') },
             onDone: [
               { guard: 'launchNeverServed', target: 'takingBack' },
               { target: '#shutdown.active.done' },

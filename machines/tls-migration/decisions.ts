@@ -47,7 +47,10 @@ export function schemesAreOutdated(context: MigrationContext): boolean {
 export function listingRequest(context: MigrationContext): EffectInput<'rememberListing'> {
   return {
     tlsListing: ownListing(context),
-    ...because('S1', 'the next start must know by which schemes the others look for this node'),
+    ...because(
+      'S1',
+      'the next start must know which URL schemes the other members use for this node',
+    ),
   };
 }
 
@@ -58,7 +61,7 @@ export function relistRequest(context: MigrationContext): EffectInput<'changeMem
     ...changeRequest(context),
     endpoints: [clientUrl],
     change: { kind: 'relist', memberId: ownStatus(context)?.memberId ?? '', peerUrls },
-    ...because('S10', `the others are to look for this member at ${peerUrls.join(' and ')}`),
+    ...because('S10', `the other members must reach this member at ${peerUrls.join(' and ')}`),
   };
 }
 

@@ -35,7 +35,7 @@ const steps: readonly TlsProgress[] = ['plain', 'prepared', 'switched', 'done'];
 const words: Readonly<Record<TlsProgress, string>> = {
   plain: 'plain',
   prepared: 'prepared',
-  switched: 'switched to TLS among members',
+  switched: 'switched to peer TLS',
   done: 'done',
 };
 
@@ -47,8 +47,8 @@ export function tlsProgressMessage(members: readonly MemberProgress[]): string |
   });
   const [least] = found;
   if (least === undefined || (found.length === 1 && isEnd(least.step))) return null;
-  const told = found.map(({ step, names }) => `${names.join(', ')} ${words[step]}`);
-  return `TLS migration: ${told.join('; ')}. ${nextStep(least)}`;
+  const listed = found.map(({ step, names }) => `${names.join(', ')} ${words[step]}`);
+  return `TLS migration: ${listed.join('; ')}. ${nextStep(least)}`;
 }
 
 /** Before and after the migration, every member uses a single scheme. */
@@ -68,8 +68,8 @@ function nextStep({ step, names }: { step: TlsProgress; names: readonly string[]
       return `Next: restart ${who} with --tls-migration=switch, one at a time`;
     default:
       return (
-        'Plain HTTP is still served to clients: let them all use https, then restart ' +
-        `${who} without --tls-migration, one at a time`
+        `Clients can still use plain HTTP. Switch all clients to https, then restart ${who} ` +
+        'without --tls-migration, one at a time'
       );
   }
 }

@@ -69,19 +69,19 @@ function refuseTls(known: readonly string[], listing: TlsListing | null): Refuse
   if (!known.some(isSecure)) {
     return {
       sentence:
-        'The other members look for this node over plain HTTP only, so it must not listen to ' +
-        'them over TLS yet.',
-      remedy: 'Start each node with --tls-migration=prepare first, one after the other.',
+        'The other members connect to this node only over plain HTTP, so it cannot switch to ' +
+        'peer TLS yet.',
+      remedy: 'First restart each node with --tls-migration=prepare, one at a time.',
     };
   }
   const plain = namesAt(listing, ['plain']);
   return plain === null
     ? null
     : {
-        sentence: `Not every member can talk TLS to this node yet: ${plain}.`,
+        sentence: `These members cannot connect to this node over TLS yet: ${plain}.`,
         remedy:
-          'Go back to --tls-migration=prepare here, and start the others with it; "e2d status" ' +
-          'tells when every member is prepared.',
+          'Restart this node and those members with --tls-migration=prepare. Continue when ' +
+          '"e2d status" shows that every member is prepared.',
       };
 }
 
@@ -89,8 +89,10 @@ function refuseReturnToHttp(known: readonly string[]): RefusedStep | null {
   return known.some((url) => !isSecure(url))
     ? null
     : {
-        sentence: 'The other members look for this node over TLS only.',
-        remedy: 'Start it with --tls-migration=switch first: then they find it by both schemes.',
+        sentence: 'The other members connect to this node only over TLS.',
+        remedy:
+          'First start it with --tls-migration=switch, so that it is listed with both http and ' +
+          'https.',
       };
 }
 
@@ -99,8 +101,10 @@ function refusePlain(listing: TlsListing | null): RefusedStep | null {
   return secure === null
     ? null
     : {
-        sentence: `Without TLS this node could not reach members that listen over TLS: ${secure}.`,
-        remedy: 'Start it with --tls-migration=prepare, and the others too, before any is plain.',
+        sentence: `Without TLS, this node cannot reach the members that listen over TLS: ${secure}.`,
+        remedy:
+          'Start this node and all others with --tls-migration=prepare before you turn off TLS ' +
+          'on any of them.',
       };
 }
 

@@ -21,7 +21,7 @@ export const advisories: readonly Advisory[] = [
       { since: '3.0.0', before: '3.4.25' },
       { since: '3.5.0', before: '3.5.8' },
     ],
-    sentence: 'through etcd’s debug function, others may get the rights of a user',
+    sentence: 'an attacker may escalate privileges through etcd’s debug function',
     source: 'https://github.com/advisories/GHSA-gmph-wf7j-9gcm',
   },
   {
@@ -33,7 +33,8 @@ export const advisories: readonly Advisory[] = [
       { since: '3.6.0', before: '3.6.9' },
     ],
     sentence:
-      'where users are enabled, whoever reaches etcd may list its members, raise alarms and use leases without being one',
+      'with authentication enabled, an unauthorized client may list members, raise alarms and ' +
+      'use leases',
     source: published('GHSA-q8m4-xhhv-38mg'),
   },
   {
@@ -44,7 +45,7 @@ export const advisories: readonly Advisory[] = [
       { since: '3.6.0', before: '3.6.14' },
       { since: '3.7.0', before: '3.7.1' },
     ],
-    sentence: 'a user who may read one key may watch every key after it',
+    sentence: 'a user with read access to one key may watch all keys after it',
     source: published('GHSA-xg4h-6gfc-h4m8'),
   },
   {
@@ -55,7 +56,8 @@ export const advisories: readonly Advisory[] = [
       { since: '3.6.0', before: '3.6.14' },
       { since: '3.7.0', before: '3.7.1' },
     ],
-    sentence: 'whoever reaches a TLS port may exhaust etcd with connections that say nothing',
+    sentence:
+      'any client that reaches a TLS port may exhaust etcd’s resources with idle connections',
     source: published('GHSA-6vch-q96h-7gc3'),
   },
   {
@@ -66,7 +68,7 @@ export const advisories: readonly Advisory[] = [
       { since: '3.6.0', before: '3.6.13' },
     ],
     sentence:
-      'with --listen-client-http-urls, a certificate that was revoked by --client-crl-file still gets in',
+      'with --listen-client-http-urls, etcd accepts certificates that --client-crl-file revokes',
     source: published('GHSA-3wh4-j44w-pg92'),
   },
   {
@@ -77,7 +79,7 @@ export const advisories: readonly Advisory[] = [
       { since: '3.5.0', before: '3.5.28' },
       { since: '3.6.0', before: '3.6.9' },
     ],
-    sentence: 'a user may get at every key by a transaction within a transaction',
+    sentence: 'a user may access any key through a nested transaction',
     source: published('GHSA-rfx7-8w68-q57q'),
   },
   {
@@ -88,7 +90,8 @@ export const advisories: readonly Advisory[] = [
       { since: '3.5.0', before: '3.5.30' },
       { since: '3.6.0', before: '3.6.11' },
     ],
-    sentence: 'a user may read what a key was before, or use a lease, by a write in a transaction',
+    sentence:
+      'a user may read a key’s previous value, or attach a lease, through a write in a transaction',
     source: published('GHSA-x35m-3gp4-4fh5'),
   },
   {
@@ -98,7 +101,7 @@ export const advisories: readonly Advisory[] = [
       { since: '3.0.0', before: '3.4.26' },
       { since: '3.5.0', before: '3.5.9' },
     ],
-    sentence: 'a user may learn the names of keys that end with a lease',
+    sentence: 'a user may learn the names of keys that are attached to a lease',
     source: published('GHSA-3p4g-rcw5-8298'),
   },
 ];

@@ -23,13 +23,13 @@ export function versionConflictWithData(own: string, last: string): VersionConfl
   const step = stepBetween(last, own);
   if (step < 0) {
     return {
-      sentence: `the data here was last used by etcd ${last}, which etcd ${own} cannot read`,
+      sentence: `the data was last used by etcd ${last}, and etcd ${own} cannot read it`,
       remedy: `start e2d with --etcd-version ${minorOf(last)}`,
     };
   }
-  if (step > 1) return tooFar(`the data here was last used by etcd ${last}`, { own, from: last });
+  if (step > 1) return tooFar(`the data was last used by etcd ${last}`, { own, from: last });
   const hazard = hazardBetween(last, own);
-  return hazard && told(hazard, `etcd ${own} on data that etcd ${last} last used`);
+  return hazard && told(hazard, `etcd ${own} has a known problem with data from etcd ${last}`);
 }
 
 /**
@@ -69,7 +69,9 @@ export function versionConflictWithCluster(
   const step = stepBetween(cluster, own);
   if (step < 0) {
     return {
-      sentence: `the cluster runs etcd ${minorOf(cluster)}, which the etcd ${own} here cannot join`,
+      sentence:
+        `the cluster runs etcd ${minorOf(cluster)}, and this node's etcd ${own} is too old to ` +
+        'join it',
       remedy: `start e2d with --etcd-version ${minorOf(cluster)}`,
     };
   }
@@ -81,7 +83,8 @@ export function versionConflictWithCluster(
 export function hazardWithMembers(own: string, members: readonly string[]): VersionConflict | null {
   for (const member of members) {
     const hazard = hazardBetween(member, own);
-    if (hazard !== null) return told(hazard, `etcd ${own} beside a member with etcd ${member}`);
+    if (hazard !== null)
+      return told(hazard, `etcd ${own} has a known problem in a cluster with etcd ${member}`);
   }
   return null;
 }
@@ -105,7 +108,7 @@ export function minorOf(version: string): string {
 function tooFar(where: string, { own, from }: { own: string; from: string }): VersionConflict {
   const [major, minor] = numbersOf(from);
   return {
-    sentence: `${where}, and etcd ${own} is more than one minor version ahead of it`,
+    sentence: `${where}, and etcd ${own} is more than one minor version newer`,
     remedy: `upgrade every member to etcd ${major}.${minor + 1} first`,
   };
 }

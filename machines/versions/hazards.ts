@@ -58,10 +58,11 @@ export const hazards: readonly Hazard[] = [
     from: { since: '3.5.0', before: '3.5.26' },
     to: { since: '3.6.0', before: '4.0.0' },
     sentence:
-      'voters that once were learners would be learners again, so that etcd does not start ' +
-      '("too many learner members in cluster"), and members that were removed would come back',
+      'promoted voters would become learners again, which keeps etcd from starting ' +
+      '("too many learner members in cluster"), and removed members would reappear',
     remedy:
-      'run etcd 3.5.26 or a later 3.5 on every member first: it mends the list of members by itself',
+      'first run etcd 3.5.26 or a later 3.5 release on every member, which repairs the member ' +
+      'list automatically',
     sources: [
       issue(19557),
       issue(20793),
@@ -74,7 +75,7 @@ export const hazards: readonly Hazard[] = [
     answer: 'warns',
     versions: [{ since: '3.5.0', before: '3.5.3' }],
     sentence: 'a member that crashes under load may lack writes that the others have',
-    remedy: 'run a later version, and compare the members’ data',
+    remedy: 'upgrade etcd, and compare the members’ data',
     sources: [
       'https://github.com/etcd-io/etcd/blob/main/Documentation/postmortems/v3.5-data-inconsistency.md',
       issue(13766),
@@ -87,8 +88,8 @@ export const hazards: readonly Hazard[] = [
       { since: '3.0.0', before: '3.4.21' },
       { since: '3.5.0', before: '3.5.5' },
     ],
-    sentence: 'a cluster of one member may lose a write that it acknowledged just before a crash',
-    remedy: 'run a later version, or more members',
+    sentence: 'a single-member cluster may lose a write that it acknowledged just before a crash',
+    remedy: 'upgrade etcd, or add members',
     sources: [issue(14370), 'https://etcd.io/blog/2025/announcing-etcd-3.6/'],
   },
   {
@@ -99,8 +100,8 @@ export const hazards: readonly Hazard[] = [
       { since: '3.5.0', before: '3.5.28' },
       { since: '3.6.0', before: '3.6.9' },
     ],
-    sentence: 'a member whose process stood still for a while may answer a read with old data',
-    remedy: 'run a later version',
+    sentence: 'a member whose process was paused may serve stale reads',
+    remedy: 'upgrade etcd',
     sources: [issue(20418), change(21423), change(21421), change(21417)],
   },
   {
@@ -111,8 +112,8 @@ export const hazards: readonly Hazard[] = [
       { since: '3.6.0', before: '3.6.15' },
       { since: '3.7.0', before: '3.7.2' },
     ],
-    sentence: 'a member that loses power just after it received a snapshot may not start again',
-    remedy: 'leave it to e2d, which has the member join anew with the data of the others',
+    sentence: 'a member that loses power just after it receives a snapshot may fail to restart',
+    remedy: 'let e2d replace the member, which then gets its data from the others',
     sources: [issue(22340), change(22472), change(22401), change(22378)],
   },
   {
@@ -120,7 +121,7 @@ export const hazards: readonly Hazard[] = [
     answer: 'warns',
     versions: [{ since: '3.6.0', before: '3.6.4' }],
     sentence: 'a member may fail to restart after learners were promoted and a member was removed',
-    remedy: 'run a later version',
+    remedy: 'upgrade etcd',
     sources: [issue(20340), change(20387)],
   },
   {
@@ -131,7 +132,7 @@ export const hazards: readonly Hazard[] = [
       { since: '3.5.0', before: '3.5.13' },
     ],
     sentence: 'a slow watcher may lose events after a compaction, without an error',
-    remedy: 'run a later version',
+    remedy: 'upgrade etcd',
     sources: [issue(17529), change(17610), change(17612)],
   },
   {
@@ -142,7 +143,7 @@ export const hazards: readonly Hazard[] = [
       { since: '3.5.0', before: '3.5.14' },
     ],
     sentence: 'the revision of a member may decrease if it crashes during a compaction',
-    remedy: 'run a later version',
+    remedy: 'upgrade etcd',
     sources: [issue(17780), change(17864), change(17865)],
   },
   {
@@ -153,7 +154,7 @@ export const hazards: readonly Hazard[] = [
       { since: '3.5.0', before: '3.5.16' },
     ],
     sentence: 'a watcher may miss a deletion if etcd compacts at the revision of that deletion',
-    remedy: 'run a later version',
+    remedy: 'upgrade etcd',
     sources: [issue(18089), change(18475), change(18474)],
   },
   {
@@ -164,7 +165,7 @@ export const hazards: readonly Hazard[] = [
       { since: '3.5.0', before: '3.5.18' },
     ],
     sentence: 'a watch that starts at the compaction revision may miss a deletion',
-    remedy: 'run a later version',
+    remedy: 'upgrade etcd',
     sources: [issue(19179), change(19251), change(19249)],
   },
   {
@@ -183,7 +184,8 @@ export const hazards: readonly Hazard[] = [
       { since: '3.5.0', before: '3.5.23' },
       { since: '3.6.0', before: '3.6.5' },
     ],
-    sentence: 'a defragmentation spoils the data of a member that receives a snapshot meanwhile',
+    sentence:
+      'defragmentation corrupts the data of a member that receives a snapshot at the same time',
     remedy: 'wait until every member has caught up',
     sources: [change(20659), change(20653), change(20650)],
   },
@@ -192,7 +194,7 @@ export const hazards: readonly Hazard[] = [
     answer: 'warns',
     versions: [{ since: '3.5.0', before: '3.5.6' }],
     sentence: 'a member that crashes during a defragmentation may apply some writes twice',
-    remedy: 'run a later version, and compare the members’ data',
+    remedy: 'upgrade etcd, and compare the members’ data',
     sources: [change(14685), change(14730), 'https://etcd.io/blog/2025/announcing-etcd-3.6/'],
   },
   {
@@ -202,9 +204,8 @@ export const hazards: readonly Hazard[] = [
       { since: '3.4.0', before: '3.5.31' },
       { since: '3.6.0', before: '3.6.12' },
     ],
-    sentence:
-      'a learner that is given another peer URL is listed as a voter from then on, though it has no vote',
-    remedy: 'wait until it votes',
+    sentence: 'changing a learner’s peer URL makes the member list wrongly show it as a voter',
+    remedy: 'wait until it is promoted',
     sources: [issue(21694), change(21737), change(21736)],
   },
   {
@@ -215,7 +216,7 @@ export const hazards: readonly Hazard[] = [
       { since: '3.6.0', before: '3.6.11' },
     ],
     sentence: 'no member can be added while another one is down',
-    remedy: 'start the member that is down, or have it removed',
+    remedy: 'start or remove the member that is down',
     sources: [issue(21640), change(21669), change(21667)],
   },
   {
@@ -227,9 +228,9 @@ export const hazards: readonly Hazard[] = [
       { since: '3.7.0', before: '3.7.4' },
     ],
     sentence:
-      'etcd --force-new-cluster may leave other members or learners in the list, or a member that ' +
-      'never starts again',
-    remedy: 'have e2d rebuild the cluster (e2d recover): it begins a new one from the data',
+      'etcd --force-new-cluster may leave other members or learners in the member list, or ' +
+      'leave a member unable to start',
+    remedy: 'run "e2d recover" instead, which creates a new cluster from the data',
     sources: [issue(20009), issue(20893), change(22688), change(22686), change(22685)],
   },
 ];

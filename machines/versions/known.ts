@@ -18,8 +18,8 @@ export interface Finding {
  * users or e2d. Bugs that e2d works around automatically are left out.
  */
 export function knownProblemsOf(version: string): readonly Finding[] {
-  const told = advisories.flatMap(({ id, severity, sentence, source, versions }) =>
-    mendedBy(version, versions).map((mendedIn) => ({
+  const vulnerabilities = advisories.flatMap(({ id, severity, sentence, source, versions }) =>
+    versionsWithFix(version, versions).map((mendedIn) => ({
       id,
       severity,
       sentence,
@@ -31,7 +31,7 @@ export function knownProblemsOf(version: string): readonly Finding[] {
     if (hazard.operation === 'upgrade' || hazard.answer === 'detours') return [];
     if (hazard.answer === 'notes') return [];
     const { sentence, sources } = hazard;
-    return mendedBy(version, hazard.versions).map((mendedIn) => ({
+    return versionsWithFix(version, hazard.versions).map((mendedIn) => ({
       id: null,
       severity: null,
       sentence,
@@ -46,19 +46,21 @@ export function knownProblemsOf(version: string): readonly Finding[] {
       severity: null,
       mendedIn: successor,
       sources: [source],
-      sentence: `etcd ${minor} gets no more fixes, security ones included, since ${since}`,
+      sentence: `etcd ${minor} reached end of life on ${since}, and gets no bug or security fixes`,
     }));
-  return [...ended, ...told, ...met];
+  return [...ended, ...vulnerabilities, ...met];
 }
 
 /** Returns the bugs of a version that clients must avoid. */
 export function notesOn(version: string): readonly OperationHazard[] {
   return hazards
     .filter((hazard) => hazard.operation !== 'upgrade')
-    .filter(({ answer, versions }) => answer === 'notes' && mendedBy(version, versions).length > 0);
+    .filter(
+      ({ answer, versions }) => answer === 'notes' && versionsWithFix(version, versions).length > 0,
+    );
 }
 
-function mendedBy(version: string, ranges: readonly VersionRange[]): readonly string[] {
+function versionsWithFix(version: string, ranges: readonly VersionRange[]): readonly string[] {
   return ranges.filter((range) => isIn(version, range)).map(({ before }) => before);
 }
 

@@ -28,16 +28,20 @@ export function versionPathBetween(
     const [major, minor] = minorOf(now).split('.').map(Number);
     const near = `${major}.${Number(minor) + Math.sign(minors)}`;
     const next = Math.abs(minors) > 1 ? newestOf(near) : to;
-    if (next === null) return refused(`no etcd ${near} is known to go by`);
+    if (next === null)
+      return refused(`the change must pass through etcd ${near}, but no release of it is known`);
     if (minors < 0 && !hasDowngrade(now, next))
       return refused(downgradeUnsupportedMessage(now, next));
-    const mended = newestOf(minorOf(now));
+    const newestPatch = newestOf(minorOf(now));
     const isHazard = hazardBetween(now, next) !== null;
-    if (isHazard && (mended === null || hazardBetween(mended, next) !== null || mended === now)) {
+    if (
+      isHazard &&
+      (newestPatch === null || hazardBetween(newestPatch, next) !== null || newestPatch === now)
+    ) {
       const misfit = versionConflictWithData(next, now);
-      return refused(misfit?.sentence ?? `etcd ${next} cannot follow etcd ${now}`);
+      return refused(misfit?.sentence ?? `etcd ${now} cannot be changed directly to etcd ${next}`);
     }
-    now = isHazard && mended !== null ? mended : next;
+    now = isHazard && newestPatch !== null ? newestPatch : next;
     versions.push(now);
   }
   return { versions };
@@ -45,5 +49,5 @@ export function versionPathBetween(
 
 function downgradeUnsupportedMessage(from: string, to: string): string {
   const [now, next] = [minorOf(from), minorOf(to)];
-  return `etcd ${next} cannot go on with the data of etcd ${now}, which has no way down`;
+  return `etcd ${now} does not support a downgrade to etcd ${next}`;
 }

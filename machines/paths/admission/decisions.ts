@@ -69,7 +69,7 @@ export function addressRequest(context: AdmissionContext): EffectInput<'changeMe
   return {
     ...changeRequest(context),
     change: { kind: 'move', memberId, peerUrl, isUnheard: true },
-    ...because('S22', `the others look for member ${memberId} elsewhere than at ${peerUrl}`),
+    ...because('S22', `the cluster does not list member ${memberId} at its new address ${peerUrl}`),
   };
 }
 
@@ -85,7 +85,10 @@ export function addressPinRequest(context: AdmissionContext): EffectInput<'write
         identity: { ...identity, mayBeCopy: true },
         ...because('S22', lastOutcome.refusal.sentence),
       }
-    : { identity: known, ...because('S22', `the cluster finds this member at ${known.peerUrl}`) };
+    : {
+        identity: known,
+        ...because('S22', `the cluster now lists this member at ${known.peerUrl}`),
+      };
 }
 
 export function recordOutcome(context: AdmissionContext, outcome: ChangeOutcome): AdmissionUpdate {

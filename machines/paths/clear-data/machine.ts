@@ -33,7 +33,7 @@ function causeOfMove({ decision }: ClearDataContext): EffectInput<'moveDataAside
 function admittedPinRequest({ identity }: ClearDataContext): EffectInput<'writeIdentity'> {
   return {
     identity,
-    ...because('S8', `this node is member ${identity.memberId} from now on`),
+    ...because('S8', `this node has joined as member ${identity.memberId}`),
   };
 }
 
@@ -99,7 +99,7 @@ const active = chart.createStateConfig({
       },
     },
     remembering: {
-      description: 'Records this node’s new member id before etcd starts (S8).',
+      description: 'Records this node’s new member ID before etcd starts (S8).',
       invoke: {
         id: 'rememberAdmission',
         src: 'writeIdentity',

@@ -23,7 +23,7 @@ const chart = chartSetup({
 
 const reason = because(
   'S18',
-  'too few others have followed this restore, and they need this node as it was before',
+  'too few nodes completed this restore, and the others need this node in its previous state',
 );
 
 /**
