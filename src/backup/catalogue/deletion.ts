@@ -23,21 +23,22 @@ const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
 export function checkDeletion(request: DeletionRequest): void {
   const { entries, wanted, nowMs, force, forced } = request;
   for (const entry of wanted) {
-    if (entry.kind !== 'e2d') throw kept(entry.id, 'e2d did not put it there, and only reads it.');
+    if (entry.kind !== 'e2d') throw kept(entry.id, 'e2d did not create it, and only reads it.');
     if (force) continue;
     const { lineage } = entry.record;
     const { verdicts } = planRetention({ entries, lineage, policy: nothing, nowMs, force: true });
     const verdict = verdicts.find(({ id }) => id === entry.id);
-    if (verdict?.keep === true) throw kept(entry.id, verdict.reason, `To remove it: ${forced}`);
+    if (verdict?.keep === true)
+      throw kept(entry.id, verdict.reason, `To remove it anyway, run: ${forced}`);
   }
 }
 
 function kept(
   id: string,
   why: string,
-  remedy = 'Remove it with the tool that it is of.',
+  remedy = 'Remove it with the tool that created it.',
 ): E2dError {
-  return new E2dError(`Nothing is removed, for ${id} stays (S6): ${why}`, {
+  return new E2dError(`Nothing was removed, because ${id} must be kept (S6): ${why}`, {
     code: 'E2D_SNAPSHOT_KEPT',
     remedy,
   });

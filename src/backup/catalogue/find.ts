@@ -16,7 +16,7 @@ export function findEntry(
   lineage: string | null = null,
 ): SnapshotEntry {
   if (entries.length === 0) {
-    throw unknown('The store holds no snapshot.', 'Check the URL, or take one first.');
+    throw unknown('The backup store has no snapshots.', 'Check the URL, or take a snapshot first.');
   }
   if (text === 'latest') return latestOf(entries, lineage);
   const exact = entries.find(({ id }) => id === text);
@@ -25,12 +25,12 @@ export function findEntry(
   const [match, ...others] = matches;
   if (match !== undefined && others.length === 0) return match;
   if (match !== undefined) {
-    throw unknown(`${matches.length} snapshots begin with "${text}".`, didYouMean(matches));
+    throw unknown(`${matches.length} snapshot IDs start with "${text}".`, didYouMean(matches));
   }
   const isTime = /^[\d-]+T[\d:.]+Z$/.test(text);
   const hint = isTime ? ' To restore the state at that time, use --to-time.' : '';
   throw unknown(
-    `There is no snapshot "${text}".`,
+    `Snapshot "${text}" was not found.`,
     didYouMean(similarSnapshots(entries, text)) + hint,
   );
 }
@@ -47,8 +47,8 @@ function historyIn(
   const current = currentLineage(entries, isThere ? lineage : null);
   if (current.kind === 'one') return current;
   throw unknown(
-    `The store holds lineages ${current.leaves.join(', ')}, and "latest" could be of any.`,
-    'Name a snapshot by its ID, as "e2d snapshot list" shows it.',
+    `"latest" is ambiguous: the backup store has lineages ${current.leaves.join(', ')}.`,
+    'Pass a snapshot ID from "e2d snapshot list".',
   );
 }
 
@@ -57,13 +57,13 @@ function latestOf(entries: readonly SnapshotEntry[], lineage: string | null): Sn
   const order = historyIn(entries, lineage).order.map(({ entry }) => entry);
   const latest = order.find((entry) => defectOf(entry) === null) ?? order[0];
   if (latest !== undefined) return latest;
-  throw unknown('The store holds no snapshot.', 'Check the URL, or take one first.');
+  throw unknown('The backup store has no snapshots.', 'Check the URL, or take a snapshot first.');
 }
 
 const SHOWN = 3;
 
 function didYouMean(entries: readonly SnapshotEntry[]): string {
-  if (entries.length === 0) return '"e2d snapshot list" shows those that there are.';
+  if (entries.length === 0) return 'Run "e2d snapshot list" to see the snapshots.';
   const shown = entries.slice(0, SHOWN).map(({ id }) => id);
   const more = entries.length > SHOWN ? ` (and ${entries.length - SHOWN} more)` : '';
   return `Did you mean ${shown.join(', or ')}?${more}`;

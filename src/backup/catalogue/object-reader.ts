@@ -52,7 +52,9 @@ export class ObjectReader<Value> {
       bounds.signal.throwIfAborted();
       if (!(error instanceof E2dError) || error.code === 'E2D_STORE_UNREACHABLE') throw error;
       const isGone = error.code === 'E2D_STORE_MISSING';
-      const problem = isGone ? 'went away while it was read' : `cannot be read: ${textOf(error)}`;
+      const problem = isGone
+        ? 'was deleted while it was being read'
+        : `cannot be read: ${textOf(error)}`;
       return { ok: false, problem: problem.replace(/\.$/, ''), isBroken: false };
     }
   }
@@ -87,21 +89,21 @@ function parse<Value>(text: string, schema: z.ZodType<Value>): Reading<Value> {
   try {
     content = JSON.parse(text);
   } catch {
-    return broken('is not JSON');
+    return broken('is not valid JSON');
   }
   const version = versionOf(content);
   const parsed = schema.safeParse(content);
   if (parsed.success) return { ok: true, value: parsed.data };
   if (typeof version === 'number' && version > 1) {
     // S1: a newer e2d wrote this object, so it may be valid.
-    const problem = `has version ${version}, which this e2d does not know`;
+    const problem = `has version ${version}, which this e2d does not support`;
     return { ok: false, problem, isBroken: false };
   }
   // The value could be anything, including a deeply nested structure.
   if (!['undefined', 'number'].includes(typeof version))
-    return broken('has version that is no number');
+    return broken('has a version that is not a number');
   const issues = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
-  return broken(`is not what e2d writes (${shortened(issues[0] ?? 'unknown', 300)})`);
+  return broken(`does not match what e2d writes (${shortened(issues[0] ?? 'unknown', 300)})`);
 }
 
 function versionOf(content: unknown): unknown {

@@ -156,7 +156,7 @@ async function findAbandonedUploads(
       const now = await objects.list(`${id}/`, bounds);
       const isOne = [recordKey(id), metaKey(id)];
       if (now.some(({ key }) => isOne.includes(key))) return [];
-      return [{ id, reason: 'Its upload was begun over a day ago and never finished.' }];
+      return [{ id, reason: 'Its upload started over a day ago and never finished.' }];
     },
     { atMost: REMOVALS_AT_ONCE, signal },
   );

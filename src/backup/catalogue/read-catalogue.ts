@@ -214,7 +214,7 @@ export class Catalogue {
     if (!reading.ok) return this.#unknown(folder, { file: RECORD_FILE, reading, bounds });
     const { id } = folder;
     if (reading.value.id !== id) {
-      const problem = `is that of "${harmless(shortened(reading.value.id, LONGEST_ID))}"`;
+      const problem = `belongs to snapshot "${harmless(shortened(reading.value.id, LONGEST_ID))}"`;
       const other = { ok: false, isBroken: true, problem } as const;
       return this.#unknown(folder, { file: RECORD_FILE, reading: other, bounds });
     }
@@ -235,7 +235,9 @@ export class Catalogue {
     for (const [name, object] of latestFirst) {
       const reading = await this.#proofs.read(object, bounds);
       if (reading.ok) return { proof: reading.value, problems };
-      problems.push(`A proof of snapshot ${id} is left out: ${name} ${reading.problem}.`);
+      problems.push(
+        `Ignoring a restore test result of snapshot ${id}: ${name} ${reading.problem}.`,
+      );
     }
     return { proof: null, problems };
   }
@@ -245,7 +247,7 @@ export class Catalogue {
     if (!reading.ok) return this.#unknown(folder, { file: META_FILE, reading, bounds });
     const { etcdVersion, takenAtSeconds } = reading.value;
     const timeMs = timeOfName(folder.id) ?? takenAtSeconds * 1000;
-    if (!isTime(timeMs)) return skipped(folder, 'nothing says when it was taken');
+    if (!isTime(timeMs)) return skipped(folder, 'it has no valid timestamp');
     const takenAt = utcSeconds(timeMs);
     const stored = { id: folder.id, takenAt, storedBytes: data.sizeBytes };
     return { entry: { ...stored, kind: 'etcd-manager', etcdVersion }, problems: [] };
@@ -257,7 +259,7 @@ export class Catalogue {
   ): Promise<FolderReading> {
     const begun = files.get(UPLOAD_MARKER_FILE);
     const told = begun === undefined ? null : await this.#begun.read(begun, bounds);
-    const problem = `Snapshot ${id} is left out: its ${file} ${reading.problem}.`;
+    const problem = `Ignoring snapshot ${id}: its ${file} ${reading.problem}.`;
     const lineage = told?.ok === true ? told.value.lineage : null;
     const { isBroken } = reading;
     const isOwn = file === RECORD_FILE;
@@ -290,7 +292,7 @@ function isKnownSnapshotMissing(
 }
 
 function skipped({ id }: Folder, why: string): FolderReading {
-  return { entry: null, problems: [`Snapshot ${id} is left out: ${why}.`] };
+  return { entry: null, problems: [`Ignoring snapshot ${id}: ${why}.`] };
 }
 
 /**
@@ -303,7 +305,7 @@ function isUnsafeName(id: string): boolean {
 
 function unsafeNameMessage({ id }: Folder): string {
   const shown = JSON.stringify(harmless(shortened(id, LONGEST_ID)));
-  return `A folder is left out, whose name no snapshot has: ${shown}.`;
+  return `Ignoring a directory whose name is not a valid snapshot ID: ${shown}.`;
 }
 
 /** A valid time is after 0, which means unset, and before the year 10,000. */
@@ -315,7 +317,9 @@ function isTime(timeMs: number): boolean {
 function inaccessibleSnapshot({ key, problem }: StoredObject): UnknownSnapshot[] {
   const id = key.slice(0, -1);
   if (problem === undefined || timeOfName(id) === null || isUnsafeName(id)) return [];
-  const sentence = `Snapshot ${id} is left out: its folder may not be looked into (${problem}): let the user that e2d runs as own it.`;
+  const sentence =
+    `Ignoring snapshot ${id}: its directory is not accessible (${problem}). Make the user that ` +
+    'runs e2d its owner.';
   const isOwn = parseSnapshotId(id) !== null;
   return [{ id, isOwn, lineage: null, isBroken: false, problem: sentence }];
 }

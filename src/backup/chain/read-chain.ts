@@ -47,7 +47,7 @@ export async function* readChain(
       for await (const revision of readSegment(stored, { start, hash, keys })) {
         const { point } = hash;
         if ((marks.get(point.revision) ?? point.mark) !== point.mark) {
-          throw broken(`revision ${point.revision} is stored twice, and differs`);
+          throw broken(`revision ${point.revision} is stored twice with different content`);
         }
         if (revision.revision <= to) yield revision;
       }
@@ -81,10 +81,10 @@ export function damagedSegmentError(
   what: string,
   cause?: unknown,
 ): DamagedSegment {
-  const lost = `revisions ${safe + 1} to ${last} cannot be reached`;
-  return new DamagedSegment(`The stored changes break off, and ${lost}: ${what}.`, {
+  const lost = `revisions ${safe + 1} to ${last} cannot be restored`;
+  return new DamagedSegment(`The change log is damaged, so ${lost}: ${what}.`, {
     lastGoodRevision: safe,
-    remedy: `Revision ${safe} is the newest that can be reached here.`,
+    remedy: `The newest revision that this change log can restore is ${safe}.`,
     cause,
   });
 }

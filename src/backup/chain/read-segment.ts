@@ -45,9 +45,9 @@ export async function* readSegment(
       continue;
     }
     const line = parseLine(bytes);
-    if (line === null || foot !== null) throw corrupt('it holds a line that is no event');
+    if (line === null || foot !== null) throw corrupt('it contains an invalid line');
     if (line.kind === 'event') {
-      if (gathering === null) throw corrupt('it has an event of no revision');
+      if (gathering === null) throw corrupt('it contains an event without a revision');
       // etcd sends a large revision in fragments, and a lease may first appear in a later one.
       for (const lease of leases.splice(0)) gathering.leases.push(lease);
       gathering.events.push(line.event);
@@ -68,7 +68,7 @@ export async function* readSegment(
       }
     }
   }
-  if (foot === null) throw corrupt('its end is missing');
+  if (foot === null) throw corrupt('it is truncated');
   if (foot.last !== hash.revision || foot.after !== hash.digest) {
     throw corrupt('its events do not match their hash');
   }
@@ -101,11 +101,13 @@ function checkHead(head: SegmentHead | null, start: ChainStart, hash: RunningHas
     throw corrupt(`it belongs to snapshot ${head.snapshot} of lineage ${head.lineage}`);
   }
   if (head.first === hash.revision + 1 && head.before === hash.digest) return head;
-  throw corrupt(`it begins with revision ${head.first}, and does not follow ${hash.revision}`);
+  throw corrupt(
+    `it starts at revision ${head.first} and does not continue from revision ${hash.revision}`,
+  );
 }
 
 function noHead(): Error {
-  return corrupt('it does not begin as stored changes');
+  return corrupt('it has no change log header');
 }
 
 /** Unwraps all layers: plain gzip, or gzip around encryption around gzip. */
@@ -119,7 +121,7 @@ async function* linesOf(
     const text = (await beginsWith(opened, gzipMagic)) ? gunzip(opened.rest()) : opened.rest();
     for await (const lines of splitLines(text, maxLineBytes)) {
       for (const { bytes, isTerminated } of lines) {
-        if (!isTerminated) throw corrupt('its last line is cut off');
+        if (!isTerminated) throw corrupt('its last line is truncated');
         yield bytes;
       }
     }

@@ -75,7 +75,8 @@ export class SegmentWriter {
     this.#text += leases.map(leaseLine).join('');
     if (liveHash !== undefined) this.#text += hashLine(liveHash);
     if (revision !== this.#revision) {
-      if (revision !== this.#revision + 1) throw new Error(`revision ${revision} is not the next`);
+      if (revision !== this.#revision + 1)
+        throw new Error(`revision ${revision} is out of sequence`);
       this.#text += revisionLine({ revision, seen });
     }
     this.#revision = revision;

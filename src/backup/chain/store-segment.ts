@@ -58,7 +58,8 @@ async function confirmStored(
     for await (const _ of readSegment(stored, { start, hash, keys }))
       bounds.signal.throwIfAborted();
     const { revision, mark } = hash.point;
-    if (revision !== name.last || mark !== name.after) throw corrupt('it has other revisions');
+    if (revision !== name.last || mark !== name.after)
+      throw corrupt('it contains different revisions');
   } catch (problem) {
     if (!(problem instanceof E2dError) || !problem.code.startsWith('E2D_SNAPSHOT_')) throw problem;
     throw new E2dError(

@@ -70,7 +70,7 @@ export function chainOf(
   const key = keys.find((one) => one.id === encryptionKeyId) ?? null;
   if (key === null && encryptionKeyId !== null) {
     throw snapshotKeyError(
-      `Snapshot ${id} is encrypted with the key ${encryptionKeyId}, not given here.`,
+      `Snapshot ${id} is encrypted with key ${encryptionKeyId}, which was not provided.`,
     );
   }
   const start = { lineage, snapshotId: id, revision };

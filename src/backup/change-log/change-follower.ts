@@ -162,7 +162,7 @@ export class ChangeFollower {
     const { after } = this.#anchor;
     this.#past = revision;
     if (revision < after.revision) {
-      const now = `etcd is at revision ${revision}, and ${after.revision} is stored`;
+      const now = `etcd is at revision ${revision}, but the backup store has ${after.revision}`;
       throw new ChainAbandoned(`the cluster was rolled back: ${now}`);
     }
     this.#parts.onProgress(after.revision, 0);
@@ -223,7 +223,9 @@ export class ChangeFollower {
     const { after } = this.#anchor;
     const { revision, mark } = this.#hash.point;
     if (revision !== after.revision || mark !== after.mark) {
-      throw new ChainAbandoned(`what etcd has as revision ${after.revision} is not what is stored`);
+      throw new ChainAbandoned(
+        `revision ${after.revision} in etcd differs from the one in the backup store`,
+      );
     }
     this.#isVerified = true;
   }

@@ -55,7 +55,7 @@ export class ChunkReader {
   /** Returns the next `count` bytes. Throws `E2D_SNAPSHOT_CORRUPT` if the stream ends first. */
   async exactly(count: number, what: string): Promise<Uint8Array> {
     const bytes = await this.take(count);
-    if (bytes.length < count) throw corrupt(`it ends within ${what}`);
+    if (bytes.length < count) throw corrupt(`it is truncated in ${what}`);
     return bytes;
   }
 
@@ -65,7 +65,7 @@ export class ChunkReader {
    */
   async finish(trailing: TrailingBytes, layer: string): Promise<void> {
     for await (const _ of this.rest()) {
-      if (trailing === 'refuse') throw corrupt(`other bytes stand behind the end of ${layer}`);
+      if (trailing === 'refuse') throw corrupt(`it has extra bytes after ${layer}`);
     }
   }
 

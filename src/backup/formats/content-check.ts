@@ -57,11 +57,11 @@ export class ContentCheck {
     if (this.#start.length < boltStartBytes) throw corrupt(`it has only ${this.#bytes} bytes`);
     const behind = this.#bytes % sectorBytes;
     if (behind !== 0 && behind !== trailerBytes) {
-      throw corrupt(`its ${this.#bytes} bytes are not the size of a database: the end is missing`);
+      throw corrupt(`it is truncated (${this.#bytes} bytes is not a valid database size)`);
     }
     const hasTrailer = behind === trailerBytes;
     if (hasTrailer && !this.#hash.copy().digest().equals(this.#tail)) {
-      throw corrupt('its database does not match the SHA-256 that etcd put behind it');
+      throw corrupt('its database does not match the SHA-256 that etcd appended');
     }
     const contentSha256 = this.#hash.update(this.#tail).digest('hex');
     return { contentBytes: this.#bytes, contentSha256, hasTrailer };
@@ -71,6 +71,6 @@ export class ContentCheck {
     const missing = boltStartBytes - this.#start.length;
     this.#start = Buffer.concat([this.#start, chunk.subarray(0, missing)]);
     if (this.#start.length < boltStartBytes || hasBoltHeader(this.#start)) return;
-    throw corrupt('its content does not begin as a database of etcd');
+    throw corrupt('it is not an etcd database');
   }
 }

@@ -40,7 +40,7 @@ export async function* encrypt(
   let done = 0;
   for await (const chunk of chunks) {
     done += chunk.length;
-    if (done > plainBytes) throw corrupt(`it has more than the ${plainBytes} bytes announced`);
+    if (done > plainBytes) throw corrupt(`it is longer than the expected ${plainBytes} bytes`);
     mac.update(chunk);
     yield cipher.update(chunk);
   }
@@ -83,7 +83,7 @@ export async function* decrypt(
       left -= plain.length;
       yield plain;
     }
-    if (left > 0) throw corrupt(`it ends ${left} bytes before the end of its encrypted data`);
+    if (left > 0) throw corrupt(`the last ${left} bytes of its encrypted data are missing`);
     const tag = await reader.exactly(tagBytes, 'its authentication code');
     if (!timingSafeEqual(tag, mac.digest())) throw corrupt('its authentication code is wrong');
     await reader.finish(trailing, 'its encrypted data');
@@ -95,12 +95,12 @@ export async function* decrypt(
 async function readHeader(reader: ChunkReader, maxPlainBytes: number): Promise<number> {
   const magic = await reader.exactly(encryptionMagic.length, 'its header');
   if (!encryptionMagic.every((byte, at) => magic[at] === byte)) {
-    throw corrupt('its encrypted data does not begin with ENCRYPTED:');
+    throw corrupt('its encrypted data lacks the header "ENCRYPTED:"');
   }
   const plainBytes = await readVarint(reader);
-  if (plainBytes < 0n) throw corrupt('its length is negative');
+  if (plainBytes < 0n) throw corrupt('its length field is negative');
   if (plainBytes > maxPlainBytes) {
-    throw corrupt(`its length of ${plainBytes} bytes is more than the ${maxPlainBytes} allowed`);
+    throw corrupt(`its length of ${plainBytes} bytes exceeds the limit of ${maxPlainBytes}`);
   }
   return Number(plainBytes);
 }
@@ -117,9 +117,9 @@ function encodeVarint(value: number): Uint8Array {
 async function readVarint(reader: ChunkReader): Promise<bigint> {
   let bits = 0n;
   for (let at = 0; at < longestVarint; at += 1) {
-    const [byte = 0] = await reader.exactly(1, 'its length');
+    const [byte = 0] = await reader.exactly(1, 'its length field');
     bits |= BigInt(byte & 0x7f) << BigInt(7 * at);
     if (byte < 0x80) return (bits >> 1n) ^ -(bits & 1n);
   }
-  throw corrupt('its length has no end');
+  throw corrupt('its length field is invalid');
 }

@@ -4,7 +4,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 export function corrupt(what: string, cause?: unknown): E2dError {
   return new E2dError(`The snapshot is damaged: ${what}.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',
-    remedy: 'Take another one: "e2d snapshot list" shows them, newest first.',
+    remedy: 'Use another snapshot. Run "e2d snapshot list" to see them, newest first.',
     cause,
   });
 }
@@ -19,8 +19,8 @@ export function snapshotKeyError(message: string): E2dError {
 }
 
 export function empty(): E2dError {
-  return new E2dError('The snapshot is empty: there is no database in it.', {
+  return new E2dError('The snapshot is empty: it contains no database.', {
     code: 'E2D_SNAPSHOT_EMPTY',
-    remedy: 'Take another one: "e2d snapshot list" shows them, newest first.',
+    remedy: 'Use another snapshot. Run "e2d snapshot list" to see them, newest first.',
   });
 }

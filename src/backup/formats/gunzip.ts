@@ -45,7 +45,7 @@ export async function* gunzip(
 async function skipHeader(reader: ChunkReader): Promise<void> {
   const [first, second, method, flag = 0] = await reader.exactly(10, header);
   if (first !== gzipMagic[0] || second !== gzipMagic[1] || method !== 8 || flag > 31) {
-    throw corrupt('it does not begin as a gzip stream');
+    throw corrupt('it is not in gzip format');
   }
   if ((flag & flags.extra) !== 0) {
     const length = Buffer.from(await reader.exactly(2, header)).readUInt16LE();
@@ -61,5 +61,5 @@ async function skipText(reader: ChunkReader): Promise<void> {
     const [byte] = await reader.exactly(1, header);
     if (byte === 0) return;
   }
-  throw corrupt('its gzip header has no end');
+  throw corrupt('its gzip header is too long');
 }

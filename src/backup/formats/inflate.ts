@@ -23,7 +23,7 @@ export async function* inflate(reader: ChunkReader): AsyncGenerator<Uint8Array> 
       window = joined.subarray(-windowBytes);
       yield part;
     }
-    if (left > 0) throw corrupt('its gzip stream is cut short');
+    if (left > 0) throw corrupt('its gzip stream is truncated');
     if (block.isLast) return;
   }
 }

@@ -62,17 +62,18 @@ function pickKey(
   { keys, expectedKeyId, fits }: LayersOptions,
   preview: (key: SnapshotKey) => Uint8Array,
 ): SnapshotKey {
-  if (keys.length === 0) throw snapshotKeyError('The snapshot is encrypted, and no key was given.');
+  if (keys.length === 0)
+    throw snapshotKeyError('The snapshot is encrypted, but no key was provided.');
   const fitting = keys.find((key) => fits(preview(key)));
   if (fitting !== undefined) return fitting;
   const names = keys.map(({ id }) => id).join(', ');
   if (keys.some(({ id }) => id === expectedKeyId)) {
-    throw corrupt(`its first bytes cannot be read with the key ${expectedKeyId} it is meant for`);
+    throw corrupt(`its first bytes cannot be decrypted with its own key ${expectedKeyId}`);
   }
-  const meant = typeof expectedKeyId === 'string' ? ` with the key ${expectedKeyId}` : '';
+  const meant = typeof expectedKeyId === 'string' ? ` with key ${expectedKeyId}` : '';
   throw snapshotKeyError(
-    `The snapshot is encrypted${meant}, which no key that was given opens (${names}), or its ` +
-      'first bytes are damaged.',
+    `The snapshot is encrypted${meant}. None of the provided keys (${names}) decrypts it, or ` +
+      'its first bytes are damaged.',
   );
 }
 
@@ -98,5 +99,5 @@ async function* atMost(
 }
 
 export function tooBig(maxContentBytes: number): Error {
-  return corrupt(`it holds more than the ${maxContentBytes} bytes allowed`);
+  return corrupt(`it exceeds the limit of ${maxContentBytes} bytes`);
 }

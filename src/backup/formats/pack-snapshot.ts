@@ -54,7 +54,7 @@ export function packSnapshot(
     }
     const found = check.finish();
     if (found.contentBytes !== options.contentBytes) {
-      throw corrupt(`${found.contentBytes} bytes came of it instead of ${options.contentBytes}`);
+      throw corrupt(`received ${found.contentBytes} bytes instead of ${options.contentBytes}`);
     }
     sealed = found;
   }
@@ -74,7 +74,7 @@ export function packSnapshot(
   return {
     stored: stored(),
     summary() {
-      if (summary === null) throw new Error('the snapshot has not been packed to its end');
+      if (summary === null) throw new Error('the snapshot is not fully packed');
       return summary;
     },
   };

@@ -108,7 +108,7 @@ async function orFailed<T>(to: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (cause) {
-    throw new E2dError(`The file ${to} cannot be written: ${textOf(cause)}.`, {
+    throw new E2dError(`Cannot write ${to}: ${textOf(cause)}.`, {
       code: 'E2D_OUTPUT_FILE',
       cause,
     });

@@ -16,7 +16,9 @@ export class SnapshotKey {
   /** Throws `E2D_SNAPSHOT_KEY` unless it is given 32 bytes. */
   constructor(bytes: Uint8Array) {
     if (bytes.length !== keyBytes) {
-      throw unusable(`A key of snapshots has ${keyBytes} bytes, and this one ${bytes.length}.`);
+      throw unusable(
+        `A snapshot key must be ${keyBytes} bytes long, but this one has ${bytes.length}.`,
+      );
     }
     this.#bytes = Buffer.from(bytes);
     this.id = createHash('sha256').update(idLabel).update(bytes).digest('hex').slice(0, 16);
@@ -54,9 +56,7 @@ function canonicalDer(bytes: Buffer): Buffer {
       // Try the next format. If none matches, the error below is thrown.
     }
   }
-  throw unusable(
-    'The CA key holds no RSA or ECDSA private key that can be read without a passphrase.',
-  );
+  throw unusable('The CA key is not an RSA or ECDSA private key, or it needs a passphrase.');
 }
 
 /**
@@ -78,8 +78,8 @@ export async function keyFromFile(path: string): Promise<SnapshotKey> {
   if (bytes !== null) return new SnapshotKey(bytes);
   const size = content.length > longestFile ? `more than ${longestFile}` : content.length;
   throw unusable(
-    `The key file ${path} holds ${size} bytes that are neither 32 raw bytes nor the hexadecimal ` +
-      'or base64 text of 32 bytes.',
+    `The key file ${path} is invalid (${size} bytes). It must contain a 32-byte key: raw, ` +
+      'hexadecimal or base64.',
   );
 }
 
@@ -100,14 +100,14 @@ async function readStart(path: string): Promise<Buffer> {
       await file.close();
     }
   } catch (cause) {
-    throw unusable(`The key file ${path} cannot be read: ${textOf(cause)}.`, cause);
+    throw unusable(`Cannot read the key file ${path}: ${textOf(cause)}.`, cause);
   }
 }
 
 function unusable(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_SNAPSHOT_KEY',
-    remedy: 'Name a CA key in PEM, or a file made with "openssl rand -out FILE 32".',
+    remedy: 'Use a CA key in PEM format, or create a key file with "openssl rand -out FILE 32".',
     cause,
   });
 }

@@ -104,14 +104,14 @@ type Hashed = Pick<UnpackedSnapshot, keyof ExpectedSnapshot>;
 
 function compare(found: Hashed, expected: ExpectedSnapshot): void {
   for (const [form, bytes, sha256] of [
-    ['as it is stored', 'storedBytes', 'storedSha256'],
+    ['its stored data', 'storedBytes', 'storedSha256'],
     ['its content', 'contentBytes', 'contentSha256'],
   ] as const) {
     if (found[bytes] !== expected[bytes]) {
-      throw corrupt(`${form} it has ${found[bytes]} bytes, and had ${expected[bytes]}`);
+      throw corrupt(`${form} has ${found[bytes]} bytes instead of ${expected[bytes]}`);
     }
     if (found[sha256] !== null && found[sha256] !== expected[sha256]) {
-      throw corrupt(`${form} has the SHA-256 ${found[sha256]}, and had ${expected[sha256]}`);
+      throw corrupt(`${form} has the SHA-256 ${found[sha256]} instead of ${expected[sha256]}`);
     }
   }
 }
@@ -119,7 +119,7 @@ function compare(found: Hashed, expected: ExpectedSnapshot): void {
 async function checkDatabase(file: PrivateFile, contentBytes: number): Promise<void> {
   await file.flush();
   const needed = await boltBytes(file.handle);
-  if (needed === null) throw corrupt('its database has no meta page that is sound');
+  if (needed === null) throw corrupt('its database has no valid meta page');
   if (contentBytes >= needed) return;
-  throw corrupt(`its database needs ${needed} bytes, and only ${contentBytes} are there`);
+  throw corrupt(`its database is truncated (${contentBytes} of ${needed} bytes)`);
 }

@@ -95,9 +95,9 @@ async function openRestore(parts: ManualRestoreParts): Promise<ManualRestore> {
   await refuseWhileEtcdRuns(parts.config, identity?.name ?? '');
   const { data } = await inspectDataDir(dataDir);
   if (data.kind === 'unreadable' && !(await isThere(join(dataDir, 'member')))) {
-    throw new E2dError(`Nothing is restored into ${dataDir}: ${data.problem}.`, {
+    throw new E2dError(`Cannot restore into ${dataDir}: ${data.problem}.`, {
       code: 'E2D_RESTORE_FAILED',
-      remedy: 'Name an etcd data dir, or a folder that is empty or does not exist.',
+      remedy: 'Use an etcd data directory, an empty directory or a new path.',
     });
   }
   const member = join(dataDir, 'member');
@@ -115,9 +115,9 @@ async function refuseWhileEtcdRuns({ dataDir, stateDir }: NodeConfig, name: stri
   if (adoption.kind === 'not-running') return;
   if (adoption.kind === 'adopted') adoption.etcd.release();
   const pid = adoption.kind === 'adopted' ? adoption.etcd.pid : adoption.pid;
-  throw new E2dError(`An etcd runs on ${dataDir} (process ${pid}), so nothing was restored.`, {
+  throw new E2dError(`Cannot restore: etcd is running on ${dataDir} (process ${pid}).`, {
     code: 'E2D_ALREADY_RUNNING',
-    remedy: `Stop it first: start e2d there and end it, or "kill ${pid}".`,
+    remedy: `Stop etcd first: start and then stop e2d on this node, or run "kill ${pid}".`,
   });
 }
 

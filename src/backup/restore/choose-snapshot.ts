@@ -117,9 +117,9 @@ interface OwnDataParts extends Pick<ChoosingParts, 'staging' | 'signal'> {
 }
 
 function noData(cause: unknown): never {
-  throw new E2dError(`The data of this node cannot be taken: ${textOf(cause)}.`, {
+  throw new E2dError(`Cannot use this node's data: ${textOf(cause)}.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Rebuild from another survivor or from a snapshot; nothing was changed.',
+    remedy: 'Nothing was changed. Recover from another survivor or from a snapshot.',
     cause,
   });
 }
@@ -145,9 +145,9 @@ export async function fetchPlanned(
     fetchInto(parts, backup, plan),
   );
   if (sha256 !== snapshot.sha256) {
-    throw new E2dError(`Snapshot ${snapshot.id} has another content than the plan names.`, {
+    throw new E2dError(`The content of snapshot ${snapshot.id} does not match the restore plan.`, {
       code: 'E2D_SNAPSHOT_CORRUPT',
-      remedy: 'Nothing was changed; look at "e2d snapshot show".',
+      remedy: 'Nothing was changed. Check the snapshot with "e2d snapshot show".',
     });
   }
 }

@@ -9,7 +9,7 @@ type Asked = Pick<NodeResources, 'own' | 'host' | 'clock'>;
 type Request = Pick<NodeEffects['confirmLoss']['input'], 'pid' | 'hasServed'>;
 
 /** The number of probes before a rebuild is abandoned, and the pause between them. */
-const looks = 5;
+const maxProbes = 5;
 const pauseMs = 1_000;
 
 /**
@@ -21,21 +21,22 @@ export async function confirmLoss(
   request: Request,
   signal: AbortSignal,
 ): Promise<null> {
-  for (let look = 1; look <= looks; look += 1) {
-    if (look > 1) await pause(pauseMs, resources.clock, signal);
+  for (let probe = 1; probe <= maxProbes; probe += 1) {
+    if (probe > 1) await pause(pauseMs, resources.clock, signal);
     const quorum = await probeLocalQuorum(resources, request, signal);
     if (quorum === 'lost') return null;
     if (quorum === 'held') {
-      throw new E2dError('The cluster has quorum again, and nothing is rebuilt.', {
+      throw new E2dError('The rebuild was cancelled because the cluster has quorum again.', {
         code: 'E2D_RESTORE_REFUSED',
       });
     }
   }
   throw new E2dError(
-    `The etcd of this node was asked ${looks} times, and does not tell whether the cluster has quorum: nothing is rebuilt.`,
+    `The rebuild was cancelled: after ${maxProbes} checks, this node's etcd has not confirmed ` +
+      'that quorum is lost.',
     {
       code: 'E2D_RESTORE_REFUSED',
-      remedy: 'Look at "e2d status", and run "e2d recover" again once that etcd answers.',
+      remedy: 'Check "e2d status", and run "e2d recover" again once etcd responds.',
     },
   );
 }

@@ -8,8 +8,11 @@ import { E2dError } from '../../errors/e2d-error.ts';
  */
 export function refuseDataInPlace({ data }: HostSurvey, plan: BootstrapPlan, dataDir: string) {
   if (data.kind === 'none' || plan.snapshot?.replaces !== undefined) return;
-  throw new E2dError(`There is data in ${dataDir} that nobody gave up (S2).`, {
-    code: 'E2D_DATA_AT_STAKE',
-    remedy: 'Nothing was moved; "e2d restore" gives a lineage up by its name.',
-  });
+  throw new E2dError(
+    `Cannot restore: ${dataDir} has data that no operator has agreed to discard (S2).`,
+    {
+      code: 'E2D_DATA_AT_STAKE',
+      remedy: 'Nothing was moved. To discard it, run "e2d restore" and confirm its lineage.',
+    },
+  );
 }

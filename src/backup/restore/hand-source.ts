@@ -86,9 +86,9 @@ async function bytesOf(path: string): Promise<number> {
 }
 
 function unreadable(path: string, cause: unknown): never {
-  throw new E2dError(`The snapshot ${path} cannot be read: ${textOf(cause)}.`, {
+  throw new E2dError(`Cannot read the snapshot ${path}: ${textOf(cause)}.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Name a file that this user can read.',
+    remedy: "Check the path and the file's permissions.",
     cause,
   });
 }

@@ -27,11 +27,10 @@ export function refuseLaterWrites(survey: HostSurvey, { logEnd }: PinnedSnapshot
   if (survey.data.kind === 'none') return;
   if (now?.term === logEnd?.term && now?.index === logEnd?.index) return;
   throw new E2dError(
-    'The cluster has written on since the rebuild began, and nothing is rebuilt.',
+    'The rebuild was cancelled because the cluster accepted writes after it started.',
     {
       code: 'E2D_DATA_AT_STAKE',
-      remedy:
-        'If quorum is lost again, run "e2d recover" once more: it begins with the latest data.',
+      remedy: 'If quorum is lost again, run "e2d recover" again. It uses the latest data.',
     },
   );
 }
@@ -39,9 +38,9 @@ export function refuseLaterWrites(survey: HostSurvey, { logEnd }: PinnedSnapshot
 /** S1: throws `E2D_DISK` if the data cannot be inspected now. */
 function logEndIn({ data }: HostSurvey) {
   if (data.kind === 'unknown') {
-    throw new E2dError(`Where the log of this node ends cannot be seen: ${data.problem}.`, {
+    throw new E2dError(`Cannot find the end of this node's WAL: ${data.problem}.`, {
       code: 'E2D_DISK',
-      remedy: data.remedy ?? 'It is looked at again.',
+      remedy: data.remedy ?? 'e2d will check again.',
     });
   }
   return data.kind === 'readable' ? data.logEnd : undefined;

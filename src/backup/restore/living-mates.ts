@@ -98,7 +98,7 @@ async function queryPeerStatuses<T>(
     const endpoint = pool.at(url);
     const status = await endpoint.status({ ...bounds, signal });
     if (status.memberId === id) return { name, status, endpoint };
-    throw new Error(`${url} is of member ${status.memberId}, not ${id}`);
+    throw new Error(`${url} belongs to member ${status.memberId}, not ${id}`);
   };
   const asked = mates.flatMap((mate) => mate.clientUrls.map((url) => ask(mate, url)));
   const gathered = await gather(asked);
@@ -146,12 +146,12 @@ export async function refuseWhileMembersAnswer(
   const alive = [...new Set(answers.filter((name) => name !== null))];
   if (alive.length === 0) return;
   throw new E2dError(
-    `Members of the cluster that the snapshot is of still answer: ${alive.join(', ')}.`,
+    `Members of the snapshot's cluster are still responding: ${alive.join(', ')}.`,
     {
       code: 'E2D_DATA_AT_STAKE',
       remedy:
-        'They have data, and data outranks a snapshot (S2). If their addresses are those of ' +
-        'others by now, "e2d restore ID" restores all the same.',
+        'They have data, which takes precedence over a snapshot (S2). If other machines now ' +
+        'use their addresses, run "e2d restore ID" to restore anyway.',
     },
   );
 }
@@ -194,12 +194,13 @@ export async function refuseWhileServing(
   if (!isMajority && !answers.some(({ status }) => status.leaderId !== null)) return;
   const serve = names.length === 1 ? 'serves' : 'serve';
   throw new E2dError(
-    `Nothing was restored: ${joinWithAnd(names)} ${serve} the cluster that this node is a member of, and it would become a second one (S2).`,
+    `Nothing was restored: ${joinWithAnd(names)} still ${serve} this node's cluster, so a ` +
+      'restore here would create a second cluster (S2).',
     {
       code: 'E2D_DATA_AT_STAKE',
       remedy:
-        `Start this node with ${howToStart}: it goes on as their member. To take the whole ` +
-        'cluster back to the snapshot, use "e2d restore ID" then.',
+        `Start this node with ${howToStart}. It rejoins that cluster. To roll back the whole ` +
+        'cluster, then run "e2d restore ID".',
     },
   );
 }

@@ -129,9 +129,12 @@ async function install(
 ): Promise<{ readonly movedTo: string | null }> {
   const [identity, survey] = await Promise.all([disk.readIdentity(), disk.surveyData()]);
   if (identity?.plan?.stage !== 'launched' || identity.plan.plan.id !== plan.id) {
-    throw new E2dError(`Plan ${plan.id} is not the one that this node is bound by (S4).`, {
-      code: 'E2D_RESTORE_FAILED',
-    });
+    throw new E2dError(
+      `Cannot install the restored data: this node is not committed to plan ${plan.id} (S4).`,
+      {
+        code: 'E2D_RESTORE_FAILED',
+      },
+    );
   }
   refuseDataInPlace(survey, plan, config.dataDir);
   await refuseWritesAfterCopy(plan, config.dataDir);

@@ -110,7 +110,7 @@ export class ReceiptManager {
   async #write(receipt: RestoreReceipt): Promise<void> {
     const { stateDir, onProblem } = this.#parts;
     await writeReceipt(stateDir, receipt).catch((problem) =>
-      onProblem(`The receipt of the restore cannot be written: ${textOf(problem)}.`),
+      onProblem(`Cannot write the restore receipt: ${textOf(problem)}.`),
     );
   }
 

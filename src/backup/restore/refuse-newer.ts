@@ -13,8 +13,8 @@ export function refuseNewer(
 ): void {
   const obstacle = snapshotVersionBlocker(entry, version);
   if (obstacle === null) return;
-  throw new E2dError(`Snapshot ${entry.id} cannot be restored here: ${obstacle}`, {
+  throw new E2dError(`Cannot restore snapshot ${entry.id} on this node: ${obstacle}`, {
     code: 'E2D_SNAPSHOT_NEWER',
-    remedy: 'Use the etcd that the snapshot is of, with --etcd-version.',
+    remedy: "Select the snapshot's etcd version with --etcd-version.",
   });
 }

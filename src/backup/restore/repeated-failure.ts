@@ -24,7 +24,8 @@ export class RepeatedFailure {
     if (this.#count === 1) return problem;
     this.#working ??= await newestWorking(problem.lastGoodRevision, plan, attempt);
     return new E2dError(
-      `The automatic restore has failed ${this.#count} times in the same way. ${textOf(problem)} The newest point that does restore is ${this.#working}.`,
+      `The automatic restore has failed ${this.#count} times in the same way. ` +
+        `${textOf(problem)} The newest working restore point is ${this.#working}.`,
       {
         code: problem.code,
         remedy: `To accept the loss of all later writes, run "e2d restore ${this.#working}".`,

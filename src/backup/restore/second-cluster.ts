@@ -41,15 +41,19 @@ export async function refuseSecondCluster({
   const names = joinWithAnd(rivals.map(({ name }) => name));
   const isOne = rivals.length === 1;
   const why = rivals.some((peer) => servesReplaced(peer, plan))
-    ? `in the place of lineage ${plan.snapshot?.replaces}, and ${names} ${isOne ? 'serves' : 'serve'} that one`
+    ? `to replace lineage ${plan.snapshot?.replaces}, which ${names} still ` +
+      `${isOne ? 'serves' : 'serve'}`
     : identity.parentLineage === undefined
-      ? `as a cluster of its own, from a snapshot that does not tell its cluster, and ${names} ${isOne ? 'serves' : 'serve'} already`
-      : `as a cluster of its own, and so ${isOne ? 'was' : 'were'} ${names}, from the same snapshot`;
+      ? `as a separate cluster, from a snapshot of unknown origin, and ${names} ` +
+        `${isOne ? 'is' : 'are'} already serving`
+      : `as a separate cluster, and so ${isOne ? 'was' : 'were'} ${names}, from the same snapshot`;
   throw new E2dError(
-    `This node was restored by hand ${why}: a second cluster is not started (S2).`,
+    `Refusing to start a second cluster (S2). This node was restored manually ${why}.`,
     {
       code: 'E2D_DATA_AT_STAKE',
-      remedy: `Restore on one node only, and have the others join it: on each of those stop e2d and its etcd, move ${config.dataDir} away as a whole, and start e2d again.`,
+      remedy:
+        'Restore on one node only, and let the others join it. On each of the others, stop e2d ' +
+        `and etcd, move all of ${config.dataDir} aside, and start e2d again.`,
     },
   );
 }
@@ -75,7 +79,8 @@ export async function refuseNeedlessRebuild({
   const serving = await Promise.any(asked).catch(() => null);
   if (serving === null) return;
   throw new E2dError(
-    `The cluster that was to be rebuilt has quorum again, by the word of ${serving}: no second one is started (S15).`,
-    { code: 'E2D_DATA_AT_STAKE', remedy: 'This node joins it again by itself.' },
+    `Refusing to start a second cluster (S15): ${serving} reports that the original cluster ` +
+      'has quorum again.',
+    { code: 'E2D_DATA_AT_STAKE', remedy: 'This node rejoins it automatically.' },
   );
 }

@@ -133,7 +133,7 @@ export class RestoreStaging {
     const staged = this.#stagedPath(plan);
     if (await this.hasStaged(plan)) return;
     const { sha256 = '', jumps = 1, copy } = plan.snapshot ?? {};
-    if (!this.#contents.has(sha256)) throw new Error(`content ${sha256} was not taken in`);
+    if (!this.#contents.has(sha256)) throw new Error(`content ${sha256} is not staged`);
     const file = this.#contentPath(sha256);
     const { size } = await stat(file);
     await this.requireRoom(size);
@@ -166,13 +166,10 @@ export class RestoreStaging {
     const { dataDir, clock } = this.#parts;
     const [from, to] = [join(this.#stagedPath(plan), 'member'), join(dataDir, 'member')];
     if (!(await exists(from))) {
-      throw new E2dError(
-        `What was restored by plan ${plan.id} is not in ${this.folder} any more.`,
-        {
-          code: 'E2D_RESTORE_FAILED',
-          remedy: 'e2d restores it anew; nothing else has changed.',
-        },
-      );
+      throw new E2dError(`The restored data of plan ${plan.id} is missing from ${this.folder}.`, {
+        code: 'E2D_RESTORE_FAILED',
+        remedy: 'Nothing else was changed. e2d will restore it again.',
+      });
     }
     const movedTo =
       (await moveAside(dataDir, 'restored', clock.wallTime())) ?? (await this.#movedBefore(plan));

@@ -22,10 +22,13 @@ export async function retryOnCorruptDownload<T>(
   const options = { signal, mayPass: isDamage, attempts, minMs: 500, maxMs: 2_000 };
   return retrying(() => fetch().catch(note), options).catch((problem: unknown) => {
     if (faults.size < 2) throw problem;
-    throw new E2dError(`The store gives a snapshot otherwise each time: ${[...faults].join(' ')}`, {
-      code: 'E2D_STORE_FAILED',
-      remedy: 'Look at what lies between the node and its store.',
-    });
+    throw new E2dError(
+      `The snapshot was damaged in a different way on each download: ${[...faults].join(' ')}`,
+      {
+        code: 'E2D_STORE_FAILED',
+        remedy: 'Check the network and any proxy between this node and the backup store.',
+      },
+    );
   });
 }
 

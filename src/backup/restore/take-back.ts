@@ -16,9 +16,9 @@ const unfollowed = 'unfollowed';
  */
 export async function takeDataBack(dataDir: string, now: Date): Promise<DataOwner> {
   const former = await findPreRestoreData(dataDir);
-  if (former === null) throw refusal(`the data of before is not in ${dataDir} any more`);
+  if (former === null) throw refusal(`its previous data is no longer in ${dataDir}`);
   if (await hasHadLeader(join(dataDir, 'member', 'wal')))
-    throw refusal('what was restored may have taken writes');
+    throw refusal('the restored cluster may have accepted writes');
   await moveAside(dataDir, unfollowed, now);
   await place(former, dataDir);
   return readOwner(join(dataDir, 'member', 'wal'));
@@ -63,8 +63,9 @@ async function place(former: string, dataDir: string): Promise<void> {
 }
 
 function refusal(problem: string): E2dError {
-  return new E2dError(`This node cannot go back to the cluster of before: ${problem}.`, {
+  return new E2dError(`Cannot undo the restore on this node: ${problem}.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: '"e2d recover", on the node with the latest data, goes on with what is left.',
+    remedy:
+      'To continue with the remaining data, run "e2d recover" on the node with the latest data.',
   });
 }

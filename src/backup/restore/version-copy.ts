@@ -66,7 +66,7 @@ async function chooseVersionCopy(
   const to = await etcd.fetch(order.etcdVersion ?? '', signal);
   const obstacle = await blockerToCopy(own, { signal });
   if (obstacle !== null) {
-    const remedy = 'Everything stays as it is. Order the version again after that.';
+    const remedy = 'Nothing was changed. Fix this, then request the version again.';
     throw new E2dError(`${obstacle}.`, { code: 'E2D_RESTORE_REFUSED', remedy });
   }
   try {

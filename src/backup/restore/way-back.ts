@@ -10,7 +10,7 @@ import type { Host } from '../../runtime/host.ts';
  */
 export async function takeDataBack(host: Host): Promise<Identity> {
   const identity = await host.readIdentity();
-  if (identity === null) throw new Error('a node without an identity has left no cluster');
+  if (identity === null) throw new Error('cannot undo a restore on a node without an identity');
   if (identity.plan?.plan.snapshot?.replaces === undefined) {
     await leaveRestored(host);
     return identity;
@@ -30,11 +30,15 @@ async function leaveRestored(host: Host): Promise<void> {
   const { data } = await host.surveyData();
   if (data.kind === 'none') return;
   if (data.kind !== 'readable' || (data.logEnd?.term ?? Number.POSITIVE_INFINITY) > restoredTerm) {
-    throw new E2dError('What was restored here may have taken writes, and stays in its place.', {
-      code: 'E2D_RESTORE_FAILED',
-      remedy:
-        'If it is all that is left, stop e2d and its etcd here, move "member" out of the data dir, and start e2d again: the nodes then restore the snapshot anew.',
-    });
+    throw new E2dError(
+      'Cannot undo the restore on this node: the restored cluster may have accepted writes.',
+      {
+        code: 'E2D_RESTORE_FAILED',
+        remedy:
+          'If no other data is left, stop e2d and etcd on this node, move "member" out of the ' +
+          'data directory, and start e2d again. The nodes then restore the snapshot again.',
+      },
+    );
   }
   await host.moveDataAside('unfollowed');
 }

@@ -19,8 +19,11 @@ export function backupsIn(entries: readonly SnapshotEntry[]): ReadonlyMap<string
 /** The file name promises a gzipped database, which an encrypted snapshot is not. */
 export function refuseEncrypted(entry: Backup): void {
   if (entry.kind !== 'e2d' || entry.record.encryptionKeyId === null) return;
-  throw new E2dError(`Snapshot ${entry.id} is encrypted, and a file of that name never is.`, {
-    code: 'E2D_SNAPSHOT_KEY',
-    remedy: `"e2d snapshot get ${entry.id}" decrypts it into the file of --output.`,
-  });
+  throw new E2dError(
+    `Snapshot ${entry.id} is encrypted, so it cannot be provided as a .db.gz file.`,
+    {
+      code: 'E2D_SNAPSHOT_KEY',
+      remedy: `To decrypt it, run "e2d snapshot get ${entry.id}" with --output FILE.`,
+    },
+  );
 }

@@ -145,7 +145,8 @@ export class BackupReader {
     for (const leg of legs) {
       const log = this.#planned.get(leg.snapshotId);
       const from = leg.chain.segments.find(({ last }) => last >= leg.first);
-      if (log === undefined || from === undefined) throw new Error('The leg was never listed.');
+      if (log === undefined || from === undefined)
+        throw new Error('The change log in the restore plan was never listed.');
       // A log is checked from its snapshot on. A later part can only be checked against its names.
       const isFromStart = from.first === log.start.revision + 1;
       const hash = isFromStart ? RunningHash.from(log.start, log.key) : undefined;

@@ -50,7 +50,8 @@ export async function* changesSince(
       if (locked === undefined) yield step;
       else
         throw snapshotKeyError(
-          `The changes after snapshot ${locked.id} are encrypted with the key ${locked.record.encryptionKeyId}, which was not given.`,
+          `The changes after snapshot ${locked.id} are encrypted with key ` +
+            `${locked.record.encryptionKeyId}, which was not provided.`,
         );
       continue;
     }

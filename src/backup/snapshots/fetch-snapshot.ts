@@ -45,9 +45,9 @@ export async function readStored(
   if (entry.kind !== 'single') return store.objects.read(dataKey(entry.id), bounds);
   const single = await store.single(bounds);
   if (single !== null) return single.read(bounds);
-  throw new E2dError(`The snapshot ${entry.id} is not in the store any more.`, {
+  throw new E2dError(`Snapshot ${entry.id} is no longer in the backup store.`, {
     code: 'E2D_SNAPSHOT_UNKNOWN',
-    remedy: 'List the store again.',
+    remedy: 'Run "e2d snapshot list" to see the current snapshots.',
   });
 }
 

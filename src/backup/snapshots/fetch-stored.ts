@@ -61,10 +61,10 @@ async function passStored(
   if (entry.kind === 'e2d') {
     const { sizeBytes, sha256 } = entry.record.stored;
     if (storedBytes !== sizeBytes) {
-      throw corrupt(`as it is stored it has ${storedBytes} bytes, and had ${sizeBytes}`);
+      throw corrupt(`its stored data has ${storedBytes} bytes instead of ${sizeBytes}`);
     }
     if (storedSha256 !== sha256) {
-      throw corrupt(`as it is stored it has the SHA-256 ${storedSha256}, and had ${sha256}`);
+      throw corrupt(`its stored data has the SHA-256 ${storedSha256} instead of ${sha256}`);
     }
   }
   return { storedBytes, storedSha256 };

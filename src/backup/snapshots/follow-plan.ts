@@ -118,7 +118,8 @@ function segmentAfter(revision: number, { legs }: RestorePlan): string | undefin
 }
 
 const listThem =
-  'To see what can be restored, run snapshot list --ranges with the same store options.';
+  'To see what can be restored, run "e2d snapshot list --ranges" with the same backup store ' +
+  'options.';
 const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string }>> = {
   gap: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
   notCovered: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
@@ -127,13 +128,17 @@ const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string
   ambiguous: {
     code: 'E2D_SNAPSHOT_UNKNOWN',
     remedy:
-      "Take the ID of the right lineage's newest snapshot from snapshot list. Then give ID@latest for its newest revision, or ID with --to-time or --to-revision.",
+      'Find the newest snapshot of the right lineage with "e2d snapshot list". Then pass ' +
+      'ID@latest for its newest revision, or ID with --to-time or --to-revision.',
   },
   key: {
     code: 'E2D_SNAPSHOT_KEY',
     remedy: 'Pass that key with --snapshot-decryption-key-file.',
   },
-  newer: { code: 'E2D_SNAPSHOT_NEWER', remedy: 'Use an etcd that is as new as the snapshot.' },
+  newer: {
+    code: 'E2D_SNAPSHOT_NEWER',
+    remedy: 'Use the etcd version that wrote the snapshot, or a newer one.',
+  },
 };
 
 export function errorOf(

@@ -200,7 +200,7 @@ export class StoreManager implements SnapshotManager {
       onProblem(textOf(problem));
     });
     this.#taker.lockedCount = report.locked.length;
-    for (const { id, reason } of report.failed) onProblem(`${id} could not be removed: ${reason}`);
+    for (const { id, reason } of report.failed) onProblem(`Cannot remove ${id}: ${reason}`);
     return {
       atMs: clock.nowMs(),
       kept: report.plan.verdicts.filter(({ keep }) => keep).length,

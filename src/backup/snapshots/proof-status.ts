@@ -41,6 +41,6 @@ export function failedRestoreTestWarning(
   latest: Pick<SnapshotRestoreTest, 'snapshotId' | 'outcome' | 'sentence'> | null,
 ): string | null {
   return latest?.outcome === 'failed'
-    ? `snapshot ${latest.snapshotId} could not be proven: ${latest.sentence}`
+    ? `snapshot ${latest.snapshotId} failed its restore test: ${latest.sentence}`
     : null;
 }

@@ -44,7 +44,10 @@ function conclusionOf(
 ): StoreReading {
   if (candidates.ambiguous !== null) {
     const lineages = candidates.ambiguous.join(', ');
-    return { fact: 'ambiguous', sentence: `the store holds snapshots of lineages ${lineages}` };
+    return {
+      fact: 'ambiguous',
+      sentence: `the backup store has snapshots of lineages ${lineages}`,
+    };
   }
   const [first] = candidates.candidates;
   if (first !== undefined && candidates.inDoubt.length > 0) {
@@ -57,11 +60,14 @@ function conclusionOf(
   }
   if (entries.length === 0 && problems.length === 0) {
     const [begun] = unfinished;
-    if (begun === undefined) return { fact: 'empty', sentence: 'the store holds no snapshot' };
+    if (begun === undefined)
+      return { fact: 'empty', sentence: 'the backup store has no snapshots' };
     // S1: either a cluster started this upload, or the backup store is still being copied here.
     return {
       fact: 'unreadable',
-      sentence: `the store holds only the beginning of snapshot ${begun.id}; if nothing of that cluster is wanted any more, remove that folder`,
+      sentence:
+        `the backup store has only an incomplete upload of snapshot ${begun.id}; remove that ` +
+        "directory if that cluster's data is no longer needed",
     };
   }
   const why = [
@@ -70,8 +76,8 @@ function conclusionOf(
   ];
   const found =
     names.length === 0
-      ? 'the store is empty, and should not be'
-      : `none of the store's ${entries.length + problems.length} snapshots can be used`;
+      ? 'the backup store is unexpectedly empty'
+      : `none of the ${entries.length + problems.length} snapshots in the backup store is usable`;
   return { fact: 'unreadable', sentence: `${found}: ${why.slice(0, 3).join('; ')}` };
 }
 
@@ -118,9 +124,10 @@ export function refuseUnconfirmed({
   if (whole === undefined && (foundFit === null || foundFit.includes(id))) return;
   const why =
     whole === undefined
-      ? `only this node found that the newer ${newer.id} cannot be: ${newer.sentence}`
-      : `the newer ${whole.id} was whole when a node last saw it, and the store may still be being copied: ${whole.sentence}`;
-  throw new E2dError(`Snapshot ${id} is not restored yet, for ${why}`, {
+      ? `only this node found the newer snapshot ${newer.id} unusable: ${newer.sentence}`
+      : `the newer snapshot ${whole.id} was intact when a node last saw it, and a copy of the ` +
+        `backup store may still be in progress: ${whole.sentence}`;
+  throw new E2dError(`Not restoring snapshot ${id} yet, because ${why}`, {
     code: 'E2D_SNAPSHOT_UNCONFIRMED',
     remedy: `e2d keeps trying. To restore from the older snapshot now, run "e2d restore ${name}".`,
   });

@@ -69,10 +69,11 @@ export function recogniser({
     }
     const isMarked = mark !== null && (known === null || [null, known].includes(mark.id));
     if (!isMarked && !(newest !== null && (await holds(newest.id)))) {
-      const found = mark === null ? 'has no mark of the' : 'is another';
+      const found = mark === null ? 'lacks the marker file of the' : 'is not the';
       throw strange(
-        `What is at ${url} ${found} snapshot store that this node has used there: is its disk ` +
-          `or share mounted? If that store is gone for good, remove ${await markPathOf(node)}.`,
+        `${url} ${found} backup store that this node used before. Check that its disk or share ` +
+          'is mounted. If that backup store is permanently lost, remove ' +
+          `${await markPathOf(node)}.`,
       );
     }
     const id = mark?.id ?? null;
@@ -102,10 +103,12 @@ function newestKnown(
 function missed({ id, lineage, seenAt }: SeenSnapshot, file: string | null): UnknownSnapshot {
   const problem =
     seenAt === undefined
-      ? `Snapshot ${id}, the newest that this node has seen there, is gone or cut short: the store ` +
-        `is an older copy of itself, or still being copied (if it is lost for good, remove ${file}).`
-      : `Snapshot ${id}, the newest that this node has seen, was in ${seenAt}, and is not in this ` +
-        `store: is --snapshot-backup-url the right one? (If it is lost for good, remove ${file}.)`;
+      ? `Snapshot ${id}, the newest that this node has seen in the backup store, is missing or ` +
+        'truncated. The backup store is an older copy, or is still being copied. If the ' +
+        `snapshot is permanently lost, remove ${file}.`
+      : `Snapshot ${id}, the newest that this node has seen, was in ${seenAt} and is missing ` +
+        'from this backup store. Check --snapshot-backup-url. If the snapshot is permanently ' +
+        `lost, remove ${file}.`;
   return { id, isOwn: true, lineage, isBroken: false, problem };
 }
 
@@ -114,23 +117,24 @@ async function refuseBareMountPoint(url: string): Promise<void> {
   const [, path] = /^file:\/\/(\/.*)$/s.exec(url) ?? [];
   if (path === undefined) return;
   const real = await limited(realPathOf)(path).catch((problem: unknown) => {
-    throw fileStoreError(problem, url, 'be found');
+    throw fileStoreError(problem, url, 'resolve its path');
   });
   const missing = missingMount(real, await readMounts());
   if (missing === null) return;
-  throw strange(`The snapshot store ${url} belongs on ${missing}, which is not mounted.`);
+  throw strange(`The backup store ${url} is on ${missing}, which is not mounted.`);
 }
 
 function strange(message: string): E2dError {
   return new E2dError(message, {
     code: 'E2D_STORE_STRANGE',
-    remedy: 'Nothing is decided by what is seen there, and nothing written to it.',
+    remedy: 'Until then, e2d ignores the content of this location and writes nothing to it.',
   });
 }
 
 function forgets(problem: unknown): string {
   return (
-    `This machine cannot remember its snapshot store (${textOf(problem)}): an empty mount point ` +
-    'could be taken for an empty store. Name a folder for that in $STATE_DIRECTORY.'
+    `Cannot record the backup store on this machine (${textOf(problem)}), so an empty mount ` +
+    'point could be mistaken for an empty backup store. Set $STATE_DIRECTORY to a writable ' +
+    'directory.'
   );
 }

@@ -269,8 +269,9 @@ export function agesOf(
 function successorWarning(current: CurrentLineage, own: string): string | null {
   if (current.kind !== 'one' || current.lineage === null || current.lineage === own) return null;
   return (
-    `the store has snapshots of lineage ${current.lineage}, which an operator put in the place of ` +
-    `this cluster's (${own}): both may take writes; stop the one that is not in use`
+    `the backup store has snapshots of lineage ${current.lineage}, with which an operator ` +
+    `replaced this cluster (lineage ${own}); both clusters may accept writes, so stop the one ` +
+    'that is not in use'
   );
 }
 
@@ -281,9 +282,9 @@ function wrongStoreWarning(problem: unknown): string | null {
 
 function noNewSnapshotsWarning({ store }: StoreView['catalogue'], missedMs: number): string {
   return (
-    `no new snapshot has come into ${store.objects.place} for ${Math.round(missedMs / 60_000)} min, as ` +
-    'this node sees it, though the cluster has written on: snapshots fail, or it is not the same ' +
-    'place on all machines'
+    `this node has seen no new backup in ${store.objects.place} for ` +
+    `${Math.round(missedMs / 60_000)} min, although the cluster has new writes; either backups ` +
+    'are failing, or the nodes do not share that location'
   );
 }
 
@@ -291,8 +292,8 @@ function rollBackWarning(rollBack: RollBack | null): string | null {
   if (rollBack === null) return null;
   const { id, record } = rollBack.abandoned;
   return (
-    `the cluster was rolled back to an older state before ${rollBack.since.record.takenAt}: what it ` +
-    `had written by then is only in snapshot ${id} (revision ${record.revision}) and older ones; ` +
-    `if that was a mistake, "e2d restore ${id}" brings it back, and gives up what was written since`
+    `the cluster was rolled back to an older state before ${rollBack.since.record.takenAt}; ` +
+    `the discarded writes are only in snapshot ${id} (revision ${record.revision}) and older ` +
+    `ones; to undo the rollback and discard all writes since, run "e2d restore ${id}"`
   );
 }

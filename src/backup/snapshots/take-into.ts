@@ -73,7 +73,7 @@ export async function takeAndUploadSnapshot(
       }),
     onHashMissed: (problem) => onProblem(`${hashMissed} ${textOf(problem)}`),
     signal,
-    onLeftBehind: (key) => onProblem(`${key} is left of an upload that failed.`),
+    onLeftBehind: (key) => onProblem(`Cannot remove ${key} after a failed upload.`),
     wallTime: () => clock.wallTime(),
     drawSuffix: () => randomBytes(3).toString('hex'),
     ...(request.onProgress === undefined ? {} : { onProgress: request.onProgress }),
@@ -107,21 +107,22 @@ export async function changesIn(
 }
 
 const hashMissed =
-  'The snapshot is taken without a hash of all keys, so its proof cannot compare them:';
+  'Cannot hash the keys, so the restore test of this snapshot will not compare them:';
 
 function rolledBack({ newest, changes }: Past, { id, revision }: SnapshotRecord): string {
   const before = newest?.record;
   const more = changes === undefined ? '' : ` and changes up to revision ${changes.upTo}`;
   return (
-    `The cluster was rolled back: it is at revision ${revision}, and the store has its snapshot ` +
-    `${before?.id} of revision ${before?.revision}${more}. What it wrote after the point that it ` +
-    `went back to is there only; from now on ${id} counts as the newest.`
+    `The cluster was rolled back: it is at revision ${revision}, but the backup store has ` +
+    `snapshot ${before?.id} at revision ${before?.revision}${more}. The discarded writes exist ` +
+    `only in the backup store. ${id} now counts as the newest snapshot.`
   );
 }
 
 function wrongLineage(known: string, found: string | null): E2dError {
   return new E2dError(
-    `The cluster says that it is of lineage ${found ?? 'none'}, and this node knows it as ${known}.`,
-    { code: 'E2D_WRONG_LINEAGE', remedy: 'Nothing was written to the store (S6).' },
+    `Cannot take a snapshot: the cluster reports lineage ${found ?? 'none'}, but this node ` +
+      `expects ${known}.`,
+    { code: 'E2D_WRONG_LINEAGE', remedy: 'Nothing was written to the backup store (S6).' },
   );
 }

@@ -25,10 +25,12 @@ export async function takeSnapshot(
 /** S2: creates the error for a copy that lacks some of the cluster's writes. */
 export function writesAfterCopyError(revision: number): E2dError {
   return new E2dError(
-    `The cluster has written on after revision ${revision}, to which its keys were copied.`,
+    `The cluster accepted writes after its keys were copied at revision ${revision}.`,
     {
       code: 'E2D_DATA_AT_STAKE',
-      remedy: 'It goes on as it is. Give the order again: somebody let clients in meanwhile.',
+      remedy:
+        'Client writes were unblocked during the copy. The cluster keeps running unchanged. ' +
+        'Repeat the request.',
     },
   );
 }

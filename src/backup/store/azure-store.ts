@@ -18,7 +18,7 @@ import type { Answer } from './whole-object.ts';
 /** The default host suffix, for an account name without a domain. */
 const publicCloud = 'blob.core.windows.net';
 const credentialsRemedy =
-  'Give credentials by AZURE_STORAGE_KEY, a managed or workload identity, or "az login".';
+  'Provide credentials with AZURE_STORAGE_KEY, a managed or workload identity, or "az login".';
 /** The metadata key by which a writer recognizes its own object after a lost response. */
 const writerName = 'e2dwriter';
 
@@ -49,11 +49,11 @@ async function openContainer(
       return service.getContainerClient(bucket);
     } catch {
       // S20: drop the original error, because its text may contain the key.
-      throw unusable(place, 'AZURE_STORAGE_CONNECTION_STRING is no connection string');
+      throw unusable(place, 'AZURE_STORAGE_CONNECTION_STRING is not a valid connection string');
     }
   }
   const account = given ?? process.env['AZURE_STORAGE_ACCOUNT'];
-  if (!account) throw unusable(place, 'nothing says in which storage account it is');
+  if (!account) throw unusable(place, 'no storage account is configured');
   const host = account.includes('.') ? account : `${account}.${publicCloud}`;
   const [name = ''] = account.split('.');
   const credential = key
@@ -63,9 +63,9 @@ async function openContainer(
 }
 
 function unusable(place: string, why: string): E2dError {
-  return new E2dError(`The snapshot store ${place} cannot be opened: ${why}.`, {
+  return new E2dError(`Cannot open the backup store ${place}: ${why}.`, {
     code: 'E2D_BAD_CONFIG',
-    remedy: 'Give --azure-account, or set AZURE_STORAGE_ACCOUNT.',
+    remedy: 'Pass --azure-account, or set AZURE_STORAGE_ACCOUNT.',
   });
 }
 
@@ -105,7 +105,7 @@ class AzureContainer implements CloudService {
     const blob = this.#container.getBlobClient(key);
     const found = await blob.download(rest?.offset, undefined, { ...bounds, ...conditions });
     const { readableStreamBody: body, etag = null, contentLength: sizeBytes = null } = found;
-    if (!(body instanceof Readable)) throw new Error('the answer has no body');
+    if (!(body instanceof Readable)) throw new Error('the response has no body');
     return { body, version: etag, sizeBytes };
   }
 

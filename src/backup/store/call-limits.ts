@@ -9,7 +9,7 @@ const callsAtOnce = 2;
 /** Rejects a call that timed out, and all other calls until that one returns. */
 export class NoAnswer extends Error {
   constructor() {
-    super(`its disk or share has left a call without an answer for ${answerWithinMs / 1_000} s`);
+    super(`its disk or share has not responded for ${answerWithinMs / 1_000} s`);
   }
 }
 

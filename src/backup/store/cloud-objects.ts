@@ -91,7 +91,7 @@ export class CloudObjects implements ObjectStore {
       const found = await this.#call(doing, ask, request.signal);
       // S1: a response from a captive portal or another service must not count as an empty listing.
       if (found !== null) return found;
-      throw storeError('failed', { place, doing, detail: 'the answer is no listing' });
+      throw storeError('failed', { place, doing, detail: 'the response is not a listing' });
     };
     return listPages({ place, root: this.#root, page }, prefix, bounds);
   }

@@ -29,7 +29,8 @@ export function fileStoreError(error: unknown, place: string, doing: string): E2
   if (error instanceof E2dError) return error;
   if (error instanceof NoAnswer) {
     const remedy =
-      'Check its server, network and mount: e2d uses it again as soon as it answers. If you mount it anew, restart e2d.';
+      'Check its server, network and mount. e2d resumes as soon as it responds. If you remount ' +
+      'it, restart e2d.';
     return storeError('unreachable', { place, doing, cause: error, remedy });
   }
   const remedy = remedyOf(error, place);
@@ -54,8 +55,8 @@ function ownershipRemedy(place: string): string {
   const owner = `${process.geteuid?.()}:${process.getegid?.()}`;
   const command = `chown -R ${owner} ${place.replace(/^file:\/\//, '')}`;
   return (
-    `This is user ${owner}: if the service runs as that one, let it own the store ("${command}"); ` +
-    'else run the command as the service’s user.'
+    `This process runs as user ${owner}. If the service runs as that user too, run ` +
+    `"${command}". Otherwise run this command as the service's user.`
   );
 }
 

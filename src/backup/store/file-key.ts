@@ -24,8 +24,8 @@ export function keyParts(key: string, place: string): readonly string[] {
   if (parts.every(isKeyPart)) return parts;
   throw storeError('failed', {
     place,
-    doing: `keep an object as ${JSON.stringify(key)}`,
-    detail: 'each part of a key is a file name that does not begin with a dot',
-    remedy: 'Give a snapshot id as "e2d snapshot list" shows it.',
+    doing: `use the key ${JSON.stringify(key)}`,
+    detail: 'each part of a key must be a file name that does not start with a dot',
+    remedy: 'Pass a snapshot ID from "e2d snapshot list".',
   });
 }

@@ -38,9 +38,9 @@ export async function findFileRoot(path: string): Promise<FileRoot> {
   if (found.isFile && besides === null) return { folder: beside, besideFile: true, identity: null };
   throw storeError('failed', {
     place: placeOf(path),
-    doing: 'be opened',
-    detail: `${found.isFile ? beside : path} is not a folder`,
-    remedy: 'Name a folder with --snapshot-backup-url.',
+    doing: 'open its directory',
+    detail: `${found.isFile ? beside : path} is not a directory`,
+    remedy: 'Set --snapshot-backup-url to a directory.',
   });
 }
 
@@ -51,7 +51,8 @@ export async function makeFileRoot(path: string): Promise<void> {
     await mkdir(folder, { mode: 0o700 });
     await syncFolder(dirname(folder));
   } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw fileStoreError(error, placeOf(folder), 'be made');
+    if (codeOf(error) !== 'EEXIST')
+      throw fileStoreError(error, placeOf(folder), 'create its directory');
   }
 }
 
@@ -72,17 +73,17 @@ async function kindOf(path: string): Promise<Kind | null> {
     return { isDirectory: found.isDirectory(), isFile: found.isFile(), identity };
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return null;
-    throw fileStoreError(error, placeOf(path), 'be opened');
+    throw fileStoreError(error, placeOf(path), 'open its directory');
   }
 }
 
 function missing(path: string) {
   return storeError('missing', {
     place: placeOf(path),
-    doing: 'be opened',
-    detail: 'there is no such folder, and e2d does not make it',
+    doing: 'open its directory',
+    detail: 'e2d does not create it automatically',
     remedy:
-      'Is the path right, the same on every node, and is its disk or share mounted? ' +
-      `Only for a store that is new to all nodes make the folder: "mkdir -p ${path}".`,
+      'Check that the path is correct and the same on every node, and that its disk or share ' +
+      `is mounted. Only if no node has used this backup store before, run "mkdir -p ${path}".`,
   });
 }

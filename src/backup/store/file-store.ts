@@ -175,7 +175,7 @@ class FileStore implements ObjectStore {
       const folder = join(root.folder, ...parts.slice(0, depth));
       const info = await unlessGone(lstat(folder), true);
       if (info === null) break;
-      if (!info.isDirectory()) throw this.#unusable(`${folder} is not a folder`);
+      if (!info.isDirectory()) throw this.#unusable(`${folder} is not a directory`);
     }
     return { root, path, folders: parts.slice(0, -1) };
   }
@@ -221,11 +221,11 @@ class FileStore implements ObjectStore {
   }
 
   #unusable(detail: string) {
-    return storeError('failed', { place: this.place, doing: 'be used', detail });
+    return storeError('failed', { place: this.place, doing: 'use its directory', detail });
   }
 }
 
-const moved = 'its disk came or went at the same time';
+const moved = 'its disk was mounted or unmounted during the operation';
 
 interface Found {
   readonly root: FileRoot;
@@ -245,7 +245,7 @@ async function discard({ file, path }: Temporary, root: FileRoot): Promise<void>
 
 async function singleFile(path: string, { signal }: Bounds): Promise<SingleObject | null> {
   const place = placeOf(path);
-  const doing = 'read its one file';
+  const doing = 'read the snapshot file';
   signal.throwIfAborted();
   await findFileRoot(path);
   try {

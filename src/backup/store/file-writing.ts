@@ -127,10 +127,10 @@ export async function writeBody(
   }
   const found = await guard(sync.finish());
   if (found.sizeBytes !== sizeBytes) {
-    throw corrupt(`${sizeBytes} bytes were stored and ${found.sizeBytes} read back`);
+    throw corrupt(`${sizeBytes} bytes were written, but ${found.sizeBytes} were read back`);
   }
   if (found.checksum !== checksum.finish()) {
-    throw corrupt('what was read back from the store is not what was written');
+    throw corrupt('the data read back from the backup store differs from what was written');
   }
 }
 
@@ -255,7 +255,7 @@ async function renameUnderClaim(from: string, to: string): Promise<void> {
   await (await open(claim, 'wx', 0o600)).close();
   try {
     if ((await unlessGone(lstat(to), true)) !== null)
-      throw Object.assign(new Error(`${to} is there already`), { code: 'EEXIST' });
+      throw Object.assign(new Error(`${to} already exists`), { code: 'EEXIST' });
     await rename(from, to);
   } finally {
     // A leftover claim is harmless, and is cleaned up later.

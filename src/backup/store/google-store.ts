@@ -16,7 +16,7 @@ import type { Answer } from './whole-object.ts';
 
 const scopes = 'https://www.googleapis.com/auth/devstorage.read_write';
 const credentialsRemedy =
-  "Give credentials by GOOGLE_APPLICATION_CREDENTIALS, or the machine's service account.";
+  "Provide credentials with GOOGLE_APPLICATION_CREDENTIALS or the machine's service account.";
 /** The metadata key by which a writer recognizes its own object after a lost response. */
 const writerName = 'e2d-writer';
 /** The HTTP status for an accepted part that is not the last. */
@@ -128,7 +128,7 @@ class GoogleBucket implements CloudService {
       responseType: 'stream',
       signal,
     });
-    if (!(body instanceof Readable)) throw new Error('the answer has no body');
+    if (!(body instanceof Readable)) throw new Error('the response has no body');
     const length = headers.get('content-length');
     const sizeBytes = length === null ? null : Number(length);
     return { body, version: headers.get('x-goog-generation'), sizeBytes };
@@ -144,7 +144,7 @@ class GoogleBucket implements CloudService {
       signal,
     });
     const session = headers.get('location');
-    if (session === null) throw new Error('the answer names no upload');
+    if (session === null) throw new Error('the response has no upload URL');
     return new NewGoogleObject(this, { key, writer, session });
   }
 
@@ -220,7 +220,7 @@ class NewGoogleObject implements NewObject {
       const range = rest.length === 0 ? '*' : `${kept}-${end - 1}`;
       const before = kept;
       kept = await this.#put(rest, `bytes ${range}/${total}`, signal);
-      if (kept !== null && kept <= before) throw new Error('the service keeps nothing');
+      if (kept !== null && kept <= before) throw new Error('the upload makes no progress');
     }
     this.#isUnsure = false;
     this.#sentBytes = end;

@@ -103,7 +103,7 @@ class Listing {
         except = undefined;
       } else start = { ...start, token };
     }
-    throw this.#failure('its listing has no end');
+    throw this.#failure('the listing never ends');
   }
 
   async #addPage(request: Omit<PageRequest, 'signal'>): Promise<Page> {
@@ -111,7 +111,8 @@ class Listing {
     const page = await this.#service.page({ ...request, ...(pageSize && { pageSize }), signal });
     this.isInDirectoryOrder ||= page.isInDirectoryOrder === true;
     for (const { key, sizeBytes } of page.objects) {
-      if (!key.startsWith(request.prefix)) throw this.#failure('it lists keys of another prefix');
+      if (!key.startsWith(request.prefix))
+        throw this.#failure('the listing has keys outside the requested prefix');
       this.sizes.set(key.slice(this.#service.root.length), sizeBytes);
     }
     return page;

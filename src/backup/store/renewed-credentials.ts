@@ -182,8 +182,8 @@ function signerOf(request: unknown): string | null {
 }
 
 function noAnswer(): E2dError {
-  return new E2dError('Whoever gives the credentials for the snapshot store does not answer.', {
+  return new E2dError('The credential provider for the backup store is not responding.', {
     code: 'E2D_STORE_DENIED',
-    remedy: "Look at the credential_process, or the service, that AWS's configuration names.",
+    remedy: 'Check the credential_process or the credential service in your AWS configuration.',
   });
 }

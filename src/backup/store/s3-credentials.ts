@@ -24,15 +24,15 @@ async function roleArn(): Promise<string> {
     const account = /"InstanceProfileArn"\s*:\s*"(arn:[\w-]+:iam::\d+):/.exec(info)?.[1];
     if (account !== undefined) return `${account}:role/${name.trim()}`;
   } catch (cause) {
-    throw noRole('its metadata service does not tell it', cause);
+    throw noRole('the metadata service did not return it', cause);
   }
-  throw noRole('it has no instance profile');
+  throw noRole('the instance has no instance profile');
 }
 
 function noRole(why: string, cause?: unknown): E2dError {
-  return new E2dError(`The role of this instance cannot be assumed: ${why}.`, {
+  return new E2dError(`Cannot assume this instance's role: ${why}.`, {
     code: 'E2D_STORE_DENIED',
-    remedy: 'Give the instance a role, or leave --aws-role-session-name out.',
+    remedy: 'Attach a role to the instance, or remove --aws-role-session-name.',
     cause,
   });
 }

@@ -20,7 +20,7 @@ function act({ bucket, name }: Download) {
 
 function answerOf(output: GetObjectCommandOutput, download: Download): Answer {
   if (!(output.Body instanceof Readable)) {
-    throw storeError('failed', { ...act(download), detail: 'the answer has no body' });
+    throw storeError('failed', { ...act(download), detail: 'the response has no body' });
   }
   return {
     body: output.Body,
@@ -64,7 +64,7 @@ async function resumed(target: Download, offset: number, etag: string): Promise<
     throw storeError('failed', {
       ...act(target),
       cause: error,
-      detail: 'it was replaced while it was read',
+      detail: 'the object was replaced during the download',
     });
   }
 }

@@ -93,7 +93,10 @@ export function s3Error(error: unknown, act: S3Act): E2dError {
     cause: error,
     detail: reasonOf(error),
     ...(NO_CREDENTIALS.has(failure.name)
-      ? { remedy: 'Give credentials by a profile, the environment, an instance role or flags.' }
+      ? {
+          remedy:
+            'Provide credentials with a profile, environment variables, an instance role or flags.',
+        }
       : {}),
   });
 }

@@ -2,8 +2,8 @@ import type { Page, PageRequest } from './list-pages.ts';
 import type { S3Bucket } from './s3-bucket.ts';
 import { storeError } from './store-error.ts';
 
-const noListing = 'the answer is no listing: perhaps no S3 service answers there';
-const incomplete = 'the answer is incomplete';
+const noListing = 'the response is not a listing; this may not be an S3 service';
+const incomplete = 'the response is incomplete';
 
 /** Requests one page of a listing. `doing` is the end of "cannot ..." in an error. */
 export async function listS3Page(

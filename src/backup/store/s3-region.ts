@@ -30,9 +30,9 @@ async function fromInstance(place: string): Promise<string> {
   try {
     return (await service.request('latest/meta-data/placement/region', {})).trim();
   } catch (cause) {
-    throw new E2dError(`The region of the bucket of ${place} is not known.`, {
+    throw new E2dError(`Cannot determine the region of ${place}.`, {
       code: 'E2D_STORE_FAILED',
-      remedy: 'Set --s3-region or AWS_REGION; only on EC2 it is found without.',
+      remedy: 'Set --s3-region or AWS_REGION. The region is detected automatically only on EC2.',
       cause,
     });
   }

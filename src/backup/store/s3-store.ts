@@ -175,7 +175,7 @@ class S3Objects implements ObjectStore {
         if (Initiated === undefined || !this.#isOfSnapshot(Key)) continue;
         if (serviceNowMs - Initiated.getTime() < STALE_UPLOAD_MS) continue;
         await this.#bucket.call(
-          `take back the unfinished upload of "${Key}"`,
+          `abort the unfinished upload of "${Key}"`,
           (options) => s3.abortMultipartUpload({ Bucket, Key, UploadId }, options),
           signal,
         );

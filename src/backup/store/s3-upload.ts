@@ -111,7 +111,7 @@ async function begin(
       { abortSignal: aftermath.signal },
     )
     .then(({ UploadId }) => {
-      if (UploadId === undefined) throw new Error('The service gave the upload no name.');
+      if (UploadId === undefined) throw new Error('The service returned no upload ID.');
       return UploadId;
     });
   try {

@@ -31,38 +31,38 @@ interface Meaning {
 const problems: Readonly<Record<StoreProblem, Meaning>> = {
   unreachable: {
     code: 'E2D_STORE_UNREACHABLE',
-    is: 'it does not answer',
-    remedy: 'Check the address and the network; e2d goes on trying.',
+    is: 'no response',
+    remedy: 'Check the address and the network. e2d keeps trying.',
   },
   denied: {
     code: 'E2D_STORE_DENIED',
-    is: 'access is denied',
-    remedy: 'Give e2d credentials, or ownership, that allow listing, reading and writing there.',
+    is: 'access denied',
+    remedy: 'Give e2d the credentials or file ownership to list, read and write there.',
   },
   missing: {
     code: 'E2D_STORE_MISSING',
-    is: 'it is not there',
-    remedy: 'Correct --snapshot-backup-url, or make what it names.',
+    is: 'not found',
+    remedy: 'Correct --snapshot-backup-url, or create the bucket or directory.',
   },
   exists: {
     code: 'E2D_STORE_EXISTS',
-    is: 'it is there already, and nothing in a store is written over',
-    remedy: 'Another e2d has written it; nothing needs to be done.',
+    is: 'it already exists, and e2d never overwrites backups',
+    remedy: 'Another e2d wrote it. No action is needed.',
   },
   full: {
     code: 'E2D_STORE_FULL',
-    is: 'there is no space left',
-    remedy: 'Make space, or let fewer snapshots be kept.',
+    is: 'no space left',
+    remedy: 'Free some space, or keep fewer snapshots.',
   },
   locked: {
     code: 'E2D_STORE_LOCKED',
-    is: 'the service keeps it until its lock ends',
-    remedy: 'Nothing needs to be done: it is removed later.',
+    is: 'the storage service has locked it',
+    remedy: 'No action is needed. e2d removes it after the lock expires.',
   },
   failed: {
     code: 'E2D_STORE_FAILED',
-    is: 'the store failed',
-    remedy: 'Look at the service or the disk of the store; e2d goes on trying.',
+    is: 'the operation failed',
+    remedy: "Check the backup store's service or disk. e2d keeps trying.",
   },
 };
 
@@ -76,7 +76,7 @@ export function storeError(problem: StoreProblem, fault: StoreFault): E2dError {
   const detail = harmless(shortened(told, 500));
   const doing = harmless(shortened(fault.doing, 1200));
   const reason = detail === '' ? is : `${is} (${detail.replace(/\.$/, '')})`;
-  return new E2dError(`The snapshot store ${fault.place} cannot ${doing}: ${reason}.`, {
+  return new E2dError(`Backup store ${fault.place}: cannot ${doing}: ${reason}.`, {
     code,
     remedy: fault.remedy ?? remedy,
     cause: fault.cause,

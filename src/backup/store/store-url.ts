@@ -52,15 +52,15 @@ interface BucketNames {
 const bucketNames = {
   s3: {
     pattern: /^(?!.*\.\.)(?!\d+\.\d+\.\d+\.\d+$)(?!xn--|sthree-)[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/,
-    remedy: 'The name of a bucket has 3 to 63 small letters, digits, dots and hyphens.',
+    remedy: 'A bucket name has 3 to 63 lowercase letters, digits, dots and hyphens.',
   },
   gs: {
     pattern: /^(?!goog)[a-z0-9][a-z0-9._-]{1,220}[a-z0-9]$/,
-    remedy: 'The name of a bucket has small letters, digits, dots, hyphens and underscores.',
+    remedy: 'A bucket name has only lowercase letters, digits, dots, hyphens and underscores.',
   },
   azblob: {
     pattern: /^[a-z0-9](-?[a-z0-9]){2,62}$/,
-    remedy: 'The name of a container has 3 to 63 small letters, digits and single hyphens.',
+    remedy: 'A container name has 3 to 63 lowercase letters, digits and single hyphens.',
   },
 } satisfies Record<string, BucketNames>;
 
@@ -79,8 +79,9 @@ export function parseStoreUrl(text: string): StoreLocation {
   const parts = /^([a-z0-9]+):\/\/([^/?#]*)([^?#]*)(.*)$/s.exec(text);
   const [, scheme = '', host = '', path = '', rest = ''] = parts ?? [];
   const refuse: Refuse = (problem, remedy) => refusal(text, problem, remedy);
-  if (host.includes('@')) throw refuse('holds a user name', 'Give keys by variables or files.');
-  if (rest !== '') throw refuse('holds a query or a fragment', 'Write ? as %3F and # as %23.');
+  if (host.includes('@'))
+    throw refuse('contains a user name', 'Pass credentials in environment variables or files.');
+  if (rest !== '') throw refuse('contains a query or a fragment', 'Write ? as %3F and # as %23.');
   const decoded = decode(path, refuse);
   if (scheme === 'file') return fileLocation(decode(host, refuse) + decoded, refuse);
   if (scheme === 's3') return s3Location({ bucket: host, key: decoded }, refuse);
@@ -88,14 +89,14 @@ export function parseStoreUrl(text: string): StoreLocation {
     return { kind: scheme, ...bucketAt(scheme, { bucket: host, key: decoded }, refuse) };
   }
   if (scheme === 'https') return spacesLocation(host, decoded, refuse);
-  throw refuse('is not the address of a store that e2d knows');
+  throw refuse('is not supported');
 }
 
 type Refuse = (problem: string, remedy?: string) => E2dError;
 
 function fileLocation(written: string, refuse: Refuse): FileLocation {
   const path = normalize(written).replace(/\/+$/, '');
-  if (path === '' || path === '.') throw refuse('names no folder');
+  if (path === '' || path === '.') throw refuse('has no directory');
   return { kind: 'file', path, place: `file://${path}` };
 }
 
@@ -109,13 +110,13 @@ function bucketAt(
   { bucket, key }: Named,
   refuse: Refuse,
 ): Omit<CloudLocation, 'kind'> {
-  if (bucket === '') throw refuse('names no bucket');
+  if (bucket === '') throw refuse('has no bucket');
   const { pattern, remedy } = bucketNames[scheme];
   const shown = JSON.stringify(shortened(bucket, 100));
-  if (!pattern.test(bucket)) throw refuse(`has ${shown}, which no bucket can be called`, remedy);
+  if (!pattern.test(bucket)) throw refuse(`has the invalid bucket name ${shown}`, remedy);
   const prefix = key.replace(/^\//, '').replace(/\/$/, '');
   if (prefix !== '' && prefix.split('/').some((part) => /^\.{0,2}$/.test(part)))
-    throw refuse('has an empty part, "." or ".." in its path', 'Leave it out.');
+    throw refuse('has an empty, "." or ".." segment in its path', 'Remove that segment.');
   const place = [`${scheme}:/`, bucket, prefix].filter((part) => part !== '').join('/');
   return { bucket, prefix, place };
 }
@@ -137,10 +138,10 @@ function spacesLocation(host: string, path: string, refuse: Refuse): S3Location 
   if (!SPACES_HOST.test(host)) {
     const [, bucket, service] = SPACES_BUCKET_HOST.exec(host) ?? [];
     if (bucket !== undefined)
-      throw refuse('has its bucket in the host name', `Write https://${service}/${bucket}${path}.`);
+      throw refuse('has the bucket in the host name', `Use https://${service}/${bucket}${path}.`);
     throw refuse(
-      'is neither a Space nor an address that e2d knows',
-      'For another S3-compatible service use s3://bucket/path and --s3-endpoint.',
+      'is not a DigitalOcean Spaces URL',
+      'For other S3-compatible services, use s3://bucket/path with --s3-endpoint.',
     );
   }
   const [, bucket = '', key = ''] = /^\/?([^/]*)(.*)$/s.exec(path) ?? [];
@@ -155,19 +156,19 @@ function decode(text: string, refuse: Refuse): string {
   try {
     decoded = decodeURIComponent(text);
   } catch {
-    throw refuse('has a % that begins no character', 'Write a % as %25.');
+    throw refuse('has an invalid percent-encoding', 'Write a % as %25.');
   }
-  if (/\p{Cc}/u.test(decoded)) throw refuse('holds a control character');
+  if (/\p{Cc}/u.test(decoded)) throw refuse('contains a control character');
   return decoded;
 }
 
 function refusal(url: string, problem: string, remedy?: string): E2dError {
   const shown = url.replace(/[?#].*$/s, '').replace(/^([^/]*\/\/)?[^/]*@/, '$1');
-  return new E2dError(`The store URL ${JSON.stringify(shortened(shown, 200))} ${problem}.`, {
+  return new E2dError(`The backup store URL ${JSON.stringify(shortened(shown, 200))} ${problem}.`, {
     code: 'E2D_BAD_CONFIG',
     remedy:
       remedy ??
-      'Use file:///folder, s3://bucket[/prefix], azblob://container[/prefix], gs://bucket[/prefix] ' +
-        'or https://<region>.digitaloceanspaces.com/<bucket>.',
+      'Use file:///directory, s3://bucket[/prefix], azblob://container[/prefix], ' +
+        'gs://bucket[/prefix] or https://<region>.digitaloceanspaces.com/<bucket>.',
   });
 }

@@ -47,7 +47,7 @@ async function* piecesOf(first: Answer, resuming: Resuming): AsyncGenerator<Uint
     }
     signal.throwIfAborted();
     if (first.version === null || resumes >= maxResumes) {
-      const detail = `the connection broke after ${offset} of ${first.sizeBytes ?? '?'} bytes`;
+      const detail = `the connection was lost after ${offset} of ${first.sizeBytes ?? '?'} bytes`;
       throw storeError('unreachable', { ...act, cause: broke, detail });
     }
     body = await resume(offset, first.version);
@@ -56,7 +56,7 @@ async function* piecesOf(first: Answer, resuming: Resuming): AsyncGenerator<Uint
 
 /** Destroys a body that has stalled. Time spent waiting for a slow consumer does not count. */
 async function* steady(body: Readable): AsyncGenerator<Uint8Array> {
-  const watch = () => setTimeout(() => body.destroy(new Error('nothing came')), silenceMs);
+  const watch = () => setTimeout(() => body.destroy(new Error('the download stalled')), silenceMs);
   let timer = watch();
   try {
     for await (const piece of body) {

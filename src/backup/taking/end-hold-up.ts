@@ -39,11 +39,11 @@ export function withStallGuard(
   const look = async (ending: AbortSignal) => {
     silent = (await source.isSilent({ signal: ending })) ? silent + 1 : 0;
     if (silent >= maxUnansweredProbes)
-      giveUp(tooSlow(place, 'etcd answers nobody until it is through'));
+      giveUp(tooSlow(place, 'etcd is unresponsive until the transfer ends'));
     if (systemClock.nowMs() - span.sinceMs < spanMs) return lookEveryMs;
     const bytes = taken.bytes - span.fromBytes;
     const mib = Math.floor(bytes / 1024 ** 2);
-    if (bytes < leastBytes) giveUp(tooSlow(place, `it took ${mib} MiB of it in ten minutes`));
+    if (bytes < leastBytes) giveUp(tooSlow(place, `only ${mib} MiB was written in ten minutes`));
     span = { sinceMs: systemClock.nowMs(), fromBytes: taken.bytes };
     return lookEveryMs;
   };
@@ -69,7 +69,10 @@ async function* passing(
 
 function tooSlow(place: string, why: string): E2dError {
   return new E2dError(
-    `The database goes into ${place} too slowly, and this snapshot is given up: ${why}.`,
-    { code: 'E2D_STORE_FAILED', remedy: 'Look at the way to the store; e2d goes on trying.' },
+    `The snapshot was cancelled because writing to ${place} is too slow: ${why}.`,
+    {
+      code: 'E2D_STORE_FAILED',
+      remedy: 'Check the connection to the backup store. e2d keeps trying.',
+    },
   );
 }

@@ -187,10 +187,12 @@ async function readBack(
   );
   for await (const _ of passed.of(stored)) work.bounds.signal.throwIfAborted();
   if (passed.count !== storedBytes) {
-    throw corrupt(`${storedBytes} bytes were stored and ${passed.count} read back`);
+    throw corrupt(`${storedBytes} bytes were written, but ${passed.count} were read back`);
   }
   if (passed.sha256() !== storedSha256) {
-    throw corrupt('what was read back from the store has another SHA-256 than what was written');
+    throw corrupt(
+      'the data read back from the backup store has a different SHA-256 from what was written',
+    );
   }
 }
 

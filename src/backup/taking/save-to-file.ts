@@ -95,7 +95,7 @@ async function write(
   }
   const { contentBytes, contentSha256 } = check.finish();
   if (contentBytes !== totalBytes) {
-    throw corrupt(`${contentBytes} bytes came of it instead of ${totalBytes}`);
+    throw corrupt(`received ${contentBytes} bytes instead of ${totalBytes}`);
   }
   return { sizeBytes: contentBytes, sha256: contentSha256, checksum };
 }
@@ -111,13 +111,13 @@ async function compare(
     onProgress?.({ phase: 'checking', doneBytes, totalBytes: sizeBytes });
   });
   if (found.sizeBytes !== sizeBytes || found.checksum !== checksum.finish()) {
-    throw corrupt('what was read back from the file is not what was written');
+    throw corrupt('the data read back from the file differs from what was written');
   }
 }
 
 function tooSlow(sentence: string): E2dError {
   return new E2dError(sentence, {
     code: 'E2D_OUTPUT_FILE',
-    remedy: 'Look at the disk of the file, or save it to another one.',
+    remedy: 'Check that disk, or save the file to another one.',
   });
 }

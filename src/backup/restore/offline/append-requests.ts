@@ -24,7 +24,8 @@ export async function appendRequests(
   requests: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): Promise<number> {
   const [name, ...more] = await walNamesIn(directory);
-  if (name === undefined || more.length > 0) throw new Error('it is no log of a restored member');
+  if (name === undefined || more.length > 0)
+    throw new Error('the WAL is not that of a newly restored member');
   const path = join(directory, name);
   const { offset, crc, vote, ...end } = endOf(await readWritten(path));
   const term = Math.max(1, end.term);
@@ -57,7 +58,7 @@ export async function truncateWal(member: string, index: number): Promise<void> 
   const metadata = records.find(({ type }) => type === recordTypes.metadata)?.data;
   const marker = records.findLast(({ type }) => type === recordTypes.snapshot)?.data;
   const [old = ''] = (await readdir(snapshots)).filter((file) => file.endsWith('.snap'));
-  if (metadata === undefined || marker === undefined) throw new Error('its log has no beginning');
+  if (metadata === undefined || marker === undefined) throw new Error('its WAL has no header');
   await writeFile(
     join(snapshots, `${hexadecimal(term)}-${hexadecimal(index)}.snap`),
     snapshotAt(index, await readFile(join(snapshots, old))),

@@ -88,11 +88,13 @@ async function rewriteForVersion(
 /** etcd does not export user passwords, and a copy without users would expose all keys. */
 function authEnabledCopyError(version: string): E2dError {
   return new E2dError(
-    `etcd answers its users only, and they cannot be taken along to etcd ${version}.`,
+    `Cannot copy the keys to etcd ${version}: authentication is enabled, and users cannot be ` +
+      'copied.',
     {
       code: 'E2D_RESTORE_REFUSED',
       remedy:
-        'Everything stays as it is. First "e2d etcd auth disable", and add the users anew after that.',
+        'Nothing was changed. Run "e2d etcd auth disable" first, and add the users again after ' +
+        'the version change.',
     },
   );
 }
@@ -125,7 +127,8 @@ async function proven(
     const isWhole = keys >= parts.keys && etcd.revision > seenRevision;
     if (isWhole) return { file, revision: etcd.revision };
     throw failed(
-      `etcd ${to.version} serves ${keys} of ${parts.keys} keys, at revision ${etcd.revision}.`,
+      `The copy is incomplete: etcd ${to.version} serves ${keys} of ${parts.keys} keys at ` +
+        `revision ${etcd.revision}.`,
     );
   } finally {
     await etcd.stop();

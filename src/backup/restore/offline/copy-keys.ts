@@ -117,7 +117,7 @@ async function renew(ids: readonly LeaseId[], copying: Copying): Promise<void> {
     copying.bounds,
   );
   if (left.some((seconds) => seconds <= 0)) {
-    throw failed('a lease ended while its keys were copied: this machine is too slow for it.');
+    throw failed('A lease expired while its keys were being copied: this machine is too slow.');
   }
   for (const id of ids) noteRenewed(id, copying);
 }

@@ -82,8 +82,8 @@ async function examine(
   const { revision } = etcd;
   const compared = await compare(etcd, request);
   const keys = await etcd.countKeys();
-  const held = keys === null ? 'its keys are for its users only' : `it holds ${keys} keys`;
-  const sentence = `etcd serves it at revision ${revision}, ${held}, and ${compared.sentence}.`;
+  const held = keys === null ? 'key count unknown (authentication is enabled)' : `${keys} keys`;
+  const sentence = `Restored to revision ${revision}, ${held}; ${compared.sentence}.`;
   return { outcome: compared.outcome, sentence, keys, revision };
 }
 
@@ -92,28 +92,34 @@ type Comparison = Pick<Proof, 'outcome' | 'sentence'>;
 
 async function compare(etcd: ScratchEtcd, request: RestoreTestRequest): Promise<Comparison> {
   const { hashKv: recorded, binaries } = request;
-  if (recorded === null) return { outcome: 'proven', sentence: 'no hash was recorded to compare' };
+  if (recorded === null)
+    return { outcome: 'proven', sentence: 'no hash was recorded for comparison' };
   const { revision, hash, compactRevision, etcdVersion } = recorded;
   if (revision > etcd.revision) {
-    return { outcome: 'failed', sentence: `it was recorded as reaching revision ${revision}` };
+    return { outcome: 'failed', sentence: `expected at least revision ${revision}` };
   }
   // The hashes match only if both databases are compacted to the same revision.
   if (compactRevision > 0) await etcd.compact(compactRevision);
   const found = await hashAt(etcd, revision);
   if (found === 'compacted' || found.compactRevision !== compactRevision) {
     const since = found === 'compacted' ? `beyond ${revision}` : `to ${found.compactRevision}`;
-    return incomparable(`it is compacted ${since}, the hash was recorded with ${compactRevision}`);
+    return incomparable(
+      `the data is compacted ${since}, but the hash was recorded with compaction at ` +
+        `${compactRevision}`,
+    );
   }
-  const its = `its hash at revision ${revision} is`;
-  if (found.hash === hash) return { outcome: 'proven', sentence: `${its} the one recorded` };
+  const its = `the hash at revision ${revision}`;
+  if (found.hash === hash) return { outcome: 'proven', sentence: `${its} matches` };
   // etcd versions differ in what compaction keeps of deleted keys, so their hashes can differ.
   return etcdVersion === binaries.version
-    ? { outcome: 'failed', sentence: `${its} ${found.hash} where ${hash} was recorded` }
-    : incomparable(`etcd ${binaries.version} makes another than etcd ${etcdVersion} recorded`);
+    ? { outcome: 'failed', sentence: `${its} is ${found.hash} instead of the recorded ${hash}` }
+    : incomparable(
+        `they differ, but so do the etcd versions (${binaries.version} now, ${etcdVersion} then)`,
+      );
 }
 
 function incomparable(why: string): Comparison {
-  return { outcome: 'inconclusive', sentence: `its hash is not comparable: ${why}` };
+  return { outcome: 'inconclusive', sentence: `the hashes cannot be compared: ${why}` };
 }
 
 async function hashAt(etcd: ScratchEtcd, revision: number): Promise<HashKv | 'compacted'> {

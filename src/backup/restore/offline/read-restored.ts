@@ -13,7 +13,7 @@ export async function readRestored(dataDir: string): Promise<DataOwner> {
   const { data } = await inspectDataDir(dataDir);
   if (data.kind === 'unreadable') throw invalidRestoredDirError(dataDir, data.problem);
   if (data.kind !== 'readable')
-    throw invalidRestoredDirError(dataDir, 'it holds no data of a member');
+    throw invalidRestoredDirError(dataDir, 'it contains no member data');
   try {
     return await readOwner(join(dataDir, 'member', 'wal'));
   } catch (cause) {
@@ -22,7 +22,7 @@ export async function readRestored(dataDir: string): Promise<DataOwner> {
 }
 
 function invalidRestoredDirError(dataDir: string, problem: string, cause?: unknown): E2dError {
-  return new E2dError(`${dataDir} is not a restored data dir: ${problem}.`, {
+  return new E2dError(`The restored data directory ${dataDir} is invalid: ${problem}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy: 'Restore the snapshot again.',
     cause,

@@ -65,9 +65,9 @@ function ended(
       // A failed kill also emits this event. The process is then still running, so keep waiting.
       if (child.pid !== undefined) return;
       fail(
-        new E2dError(`${basename(program)} could not be started: ${textOf(cause)}.`, {
+        new E2dError(`Cannot start ${basename(program)}: ${textOf(cause)}.`, {
           code: 'E2D_RESTORE_FAILED',
-          remedy: 'Check that the program is there, is executable and is built for this machine.',
+          remedy: 'Check that the binary exists, is executable and is built for this machine.',
           cause,
         }),
       );
@@ -77,8 +77,8 @@ function ended(
 }
 
 function tooSlow(program: string, timeoutMs: number): E2dError {
-  return new E2dError(`${basename(program)} did not end within ${timeoutMs / 1000} s.`, {
+  return new E2dError(`${basename(program)} timed out after ${timeoutMs / 1000} s.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Look for a disk that is slow or does not answer.',
+    remedy: 'Check for a slow or unresponsive disk.',
   });
 }

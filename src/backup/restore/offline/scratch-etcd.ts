@@ -110,10 +110,7 @@ export async function startScratchEtcd(given: StartOptions): Promise<ScratchEtcd
   const connection = new Connection(url, { token: () => user.token });
   await user.writeKey(options.folder).catch(async (problem) => {
     await folder.close();
-    throw failed(
-      `the folder of the scratch etcd cannot be written to: ${textOf(problem)}.`,
-      problem,
-    );
+    throw failed(`Cannot write to the directory of the scratch etcd: ${textOf(problem)}.`, problem);
   });
   const running = new ScratchProcess({
     ...options,
@@ -178,7 +175,7 @@ async function serving(
       signal.throwIfAborted();
       if (performance.now() - begunMs > startTimeoutMs) {
         throw failed(
-          `etcd did not serve within ${startTimeoutMs / 1000} s of its start: ${textOf(problem)}.`,
+          `The scratch etcd was not ready after ${startTimeoutMs / 1000} s: ${textOf(problem)}.`,
           problem,
         );
       }

@@ -75,9 +75,9 @@ async function leftoverScratchProcess(folder: string): Promise<ProcessIdentity |
 async function end(left: ProcessIdentity): Promise<void> {
   for (let waitedMs = 0; await isSameProcessAlive(left); waitedMs += 20) {
     if (waitedMs > killedWithinMs) {
-      throw new E2dError(`A left-over etcd (process ${left.pid}) does not end.`, {
+      throw new E2dError(`Cannot kill a leftover scratch etcd (process ${left.pid}).`, {
         code: 'E2D_ETCD_STUCK',
-        remedy: 'It is most likely waiting for a disk that does not answer.',
+        remedy: 'Check for an unresponsive disk.',
       });
     }
     try {

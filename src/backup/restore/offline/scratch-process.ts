@@ -135,15 +135,17 @@ export class ScratchProcess {
     this.throwIfEnded();
     this.#child.kill('SIGTERM');
     if (await this.#endsWithin(endedWithinMs)) return;
-    throw failed(`etcd did not write its database within ${endedWithinMs / 1000} s.`);
+    throw failed(
+      `The scratch etcd did not finish writing its database within ${endedWithinMs / 1000} s.`,
+    );
   }
 
   async kill(): Promise<void> {
     this.#kill();
     if (await this.#endsWithin(killedWithinMs)) return;
-    throw new E2dError(`The scratch etcd (process ${this.pid}) does not end.`, {
+    throw new E2dError(`Cannot kill the scratch etcd (process ${this.pid}).`, {
       code: 'E2D_ETCD_STUCK',
-      remedy: 'It is most likely waiting for a disk that does not answer.',
+      remedy: 'Check for an unresponsive disk.',
     });
   }
 
@@ -178,13 +180,13 @@ function guardOf(pid: number): ChildProcess {
 }
 
 function endOf(exit: RawExit, told: Error | string): E2dError {
-  if (told instanceof Error) return failed(`etcd could not be started: ${textOf(told)}.`, told);
+  if (told instanceof Error) return failed(`Cannot start the scratch etcd: ${textOf(told)}.`, told);
   const { kind, sentence, evidence } = classifyExit(exit, told);
-  const text = `etcd does not start from the restored snapshot: ${sentence}`;
+  const text = `etcd failed to start from the restored snapshot: ${sentence}`;
   if (kind === 'newer-data') {
     return new E2dError(text, {
       code: 'E2D_SNAPSHOT_NEWER',
-      remedy: 'Use an etcd that is as new as the one that the snapshot was taken of.',
+      remedy: 'Use the etcd version that wrote the snapshot, or a newer one.',
     });
   }
   const ofData = kind === 'corrupt-data' || kind === 'crashed';
@@ -198,7 +200,7 @@ function endOf(exit: RawExit, told: Error | string): E2dError {
 export function failed(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Remove the cause on this machine and try again.',
+    remedy: 'Fix the problem on this machine and try again.',
     cause,
   });
 }

@@ -121,9 +121,9 @@ function programOf(binaries: EtcdBinaries): () => string {
   return () => {
     if (etcdutl !== null) return etcdutl;
     if (compareVersions(version, '3.6.0') < 0) return etcdctl;
-    throw new E2dError(`etcd ${version} in ${binaries.dir} comes without etcdutl.`, {
+    throw new E2dError(`etcdutl is missing from ${binaries.dir} (etcd ${version}).`, {
       code: 'E2D_RESTORE_FAILED',
-      remedy: 'Install etcdutl of the same version beside etcd.',
+      remedy: 'Install the same version of etcdutl in that directory.',
     });
   };
 }
@@ -136,15 +136,15 @@ async function checkHeader(file: string): Promise<void> {
   const found = await readBoltFile(file).catch((cause) => {
     throw unreadableFile(file, textOf(cause), cause);
   });
-  if (found.kind === 'missing') throw unreadableFile(file, 'there is no such file');
+  if (found.kind === 'missing') throw unreadableFile(file, 'no such file');
   if (found.kind === 'empty') throw corruptSnapshot(file, 'it is empty');
   if (found.kind === 'damaged') throw corruptSnapshot(file, found.problem);
 }
 
 function unreadableFile(file: string, problem: string, cause?: unknown): E2dError {
-  return new E2dError(`The snapshot ${file} cannot be read: ${problem}.`, {
+  return new E2dError(`Cannot read the snapshot ${file}: ${problem}.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Name a file that this user can read.',
+    remedy: "Check the path and the file's permissions.",
     cause,
   });
 }
@@ -155,9 +155,9 @@ function statusOf(program: string, { stdout }: ToolEnd): SnapshotStatus {
     const { revision, totalKey: keys, totalSize: sizeBytes, hash, version = '' } = told;
     return { revision, keys, sizeBytes, hash, storageVersion: version === '' ? null : version };
   } catch (cause) {
-    throw new E2dError(`${program} printed no status that can be read.`, {
+    throw new E2dError(`Cannot parse the snapshot status that ${program} printed.`, {
       code: 'E2D_RESTORE_FAILED',
-      remedy: 'Check that it is the etcdutl of etcd.',
+      remedy: "Check that this binary is etcd's etcdutl.",
       cause,
     });
   }
@@ -206,30 +206,31 @@ async function intoNewFolder(
 }
 
 function targetExists(folder: string): E2dError {
-  return new E2dError(`${folder} exists already: nothing is restored over it.`, {
+  return new E2dError(`Cannot restore into ${folder}: it already exists.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Name a folder that does not exist yet.',
+    remedy: 'Use a directory that does not exist yet.',
   });
 }
 
 function restoreFailed(folder: string, cause: unknown): E2dError {
-  return new E2dError(`The snapshot could not be restored into ${folder}: ${textOf(cause)}.`, {
+  return new E2dError(`Cannot restore the snapshot into ${folder}: ${textOf(cause)}.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Remove the cause on this machine and try again.',
+    remedy: 'Fix the problem on this machine and try again.',
     cause,
   });
 }
 
 function withoutHelp(program: string, end: ToolEnd): E2dError {
-  return new E2dError(`${program} did not tell its options: ${toolFailureReason(end)}.`, {
+  return new E2dError(`Cannot read the options of ${program}: ${toolFailureReason(end)}.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Remove the cause on this machine and try again.',
+    remedy: 'Fix the problem on this machine and try again.',
   });
 }
 
 function cannotBump({ version }: EtcdBinaries): E2dError {
-  return new E2dError(`The tool of etcd ${version} cannot make revisions jump on restore.`, {
+  return new E2dError(`The snapshot tool of etcd ${version} does not support --bump-revision.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'Install etcd 3.5.10 or later here: all members must begin at one revision.',
+    remedy:
+      'Install etcd 3.5.10 or later on this node. All members must start at the same revision.',
   });
 }

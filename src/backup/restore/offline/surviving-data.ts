@@ -64,7 +64,8 @@ function untestedWal({ member, binaries }: SurvivingDataRequest, entries: number
       code: 'E2D_RESTORE_REFUSED',
       remedy:
         'Nothing was changed. Upgrade e2d, or recover from another survivor or a snapshot. To ' +
-        `discard those requests, stop the node and run "e2d snapshot restore" on a copy of ${database}.`,
+        'discard those requests, stop the node and run "e2d snapshot restore" on a copy of ' +
+        `${database}.`,
     },
   );
 }
@@ -85,21 +86,21 @@ async function copyWhenUnchanged(
       const { index } = await readDatabaseEnd(copy);
       const { defect, entries, hasGap } = await checkWal(join(member, 'wal'), index, signal);
       if (hasGap && defect === null) {
-        throw new Error(`its log does not go on after entry ${index}, where its database ends`);
+        throw new Error(`its WAL has a gap after entry ${index}, where its database ends`);
       }
       const unapplied = entries.flatMap(({ request }) => request ?? []);
       if ((await stampOf(member)) === before) return unapplied;
     } catch (cause) {
       if ((await stampOf(member)) !== before) continue;
-      throw new E2dError(`The data in ${member} cannot be taken: ${textOf(cause)}.`, {
+      throw new E2dError(`Cannot use the data in ${member}: ${textOf(cause)}.`, {
         code: 'E2D_RESTORE_FAILED',
-        remedy: 'Rebuild from another survivor or from a snapshot; nothing was changed.',
+        remedy: 'Nothing was changed. Recover from another survivor or from a snapshot.',
         cause,
       });
     }
   }
-  throw new E2dError(`The data in ${member} is still being written to.`, {
+  throw new E2dError(`Cannot copy the data in ${member}: it is still changing.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'See whether the cluster has quorum again, and else try once more.',
+    remedy: 'Check whether the cluster has quorum again. If not, try again.',
   });
 }

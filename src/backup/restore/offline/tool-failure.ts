@@ -15,15 +15,15 @@ const sentenceLengthMax = 200;
 export function toolFailureReason({ code, signal, stderr }: Omit<ToolEnd, 'stdout'>): string {
   const lines = stderr.split('\n').map((line) => line.trim());
   if (lines.some((line) => /expected sha256 \[/.test(line))) {
-    return 'the SHA-256 of its content is not the one at its end';
+    return 'its content does not match its trailing SHA-256';
   }
   const error = lines.findLast((line) => line.startsWith('Error: '));
   if (error !== undefined) return shortened(error.slice('Error: '.length));
   const panic = lines.find((line) => /^(?:panic|fatal error): /.test(line));
-  if (panic === 'fatal error: fault') return 'it refers to pages that are not in it';
+  if (panic === 'fatal error: fault') return 'it refers to missing pages';
   const last = panic ?? lines.findLast((line) => line !== '');
   if (last !== undefined) return shortened(last);
-  return signal === null ? `exit code ${code ?? 'unknown'}` : `it was ended by ${signal}`;
+  return signal === null ? `exit code ${code ?? 'unknown'}` : `it was killed by ${signal}`;
 }
 
 /** Checks whether a process failed because of the machine, rather than its input. */
@@ -43,14 +43,14 @@ export function toolFailure(program: string, file: string, end: ToolEnd): E2dErr
   if (isMachineFailure({ signal: end.signal, text: end.stderr })) {
     return new E2dError(`${tool} failed on ${file}: ${said}.`, {
       code: 'E2D_RESTORE_FAILED',
-      remedy: 'Remove the cause on this machine and try again.',
+      remedy: 'Fix the problem on this machine and try again.',
     });
   }
-  return corruptSnapshot(file, `${tool} says: ${said}`);
+  return corruptSnapshot(file, `${tool} reports: ${said}`);
 }
 
 export function corruptSnapshot(file: string, problem: string): E2dError {
-  return new E2dError(`${file} is not a sound snapshot: ${problem}.`, {
+  return new E2dError(`${file} is not a valid snapshot: ${problem}.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',
     remedy: 'Use another snapshot.',
   });
