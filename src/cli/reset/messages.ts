@@ -39,12 +39,15 @@ export function warningsOf({ found, membership, cluster }: ResetPlan): readonly 
   const reason =
     names.length === 0
       ? 'This node has no member addresses to check'
-      : `No known member answers (${names.join(', ')})`;
+      : `No known member responds (${names.join(', ')})`;
   const isOnlyMember = names.length === 1 && names[0] === membership.name;
   const mayExist = isOnlyMember
     ? 'This node knows no other member. The cluster may still exist if it has grown since.'
-    : `${reason}. The cluster may still exist: its machines may be powered off or unreachable from here.`;
-  const disk = `${found.missingDisk}. Data on that disk is not reset, and e2d uses it again if the disk returns.`;
+    : `${reason}. The cluster may still exist: its machines may be powered off or unreachable ` +
+      'from here.';
+  const disk =
+    `${found.missingDisk}. Data on that disk is not reset, and e2d uses it again if the disk ` +
+    'returns.';
   return [
     ...(cluster === 'unreachable' ? [mayExist] : []),
     ...(found.missingDisk === null ? [] : [disk]),
@@ -56,7 +59,8 @@ export function nothingToResetLines(
   { markerDirs }: NodeFiles,
 ): readonly string[] {
   return [
-    `Nothing to reset: no data in ${dataDir}, no identity in ${stateDir}, and no marker in ${markerDirs.join(', ')}.`,
+    `Nothing to reset: no data in ${dataDir}, no identity in ${stateDir}, and no marker in ` +
+      `${markerDirs.join(', ')}.`,
     'If you expected some, use the same user, options and $STATE_DIRECTORY as for "e2d run".',
   ];
 }
@@ -67,12 +71,15 @@ export function refusalOf(
   { dataDir, stateDir }: NodeDirs,
 ): E2dError {
   const leave = `"e2d node leave ${name === null ? 'NAME' : shellWord(name)} --wait"`;
-  const ways = `To remove only this node, run ${leave} on a running member, then reset this node. To discard the whole cluster, first stop e2d and etcd on every member.`;
+  const ways =
+    `To remove only this node, run ${leave} on a running member, then reset this node. To ` +
+    'discard the whole cluster, first stop e2d and etcd on every member.';
   switch (decision.blocker) {
     case 'e2d-running':
       return refused(
         `e2d is running with the state directory ${stateDir}`,
-        `Stop it first, for example with "systemctl stop e2d". If the cluster is to keep running, run ${leave} before that.`,
+        'Stop it first, for example with "systemctl stop e2d". If the cluster is to keep ' +
+          `running, run ${leave} before that.`,
       );
     case 'etcd-running':
       return refused(
@@ -81,7 +88,7 @@ export function refusalOf(
       );
     case 'still-member': {
       const names = joinWithAnd([...new Set(decision.members.map((member) => member.name))]);
-      return refused(`it is still a member of a running cluster (${names} answered)`, ways);
+      return refused(`it is still a member of a running cluster (${names} responded)`, ways);
     }
     case 'unidentified-member': {
       const each = decision.members.map(
@@ -89,8 +96,10 @@ export function refusalOf(
           `${name} at ${peerUrl}${probe.kind === 'unidentified' ? ` (${probe.problem})` : ''}`,
       );
       return refused(
-        `its cluster may be running. These members accept connections, but their member list cannot be read: ${each.join('; ')}`,
-        `If they use TLS, pass --ca-cert, --peer-cert and --peer-key, or the node's --config. ${ways}`,
+        'its cluster may be running. These members accept connections, but their member list ' +
+          `cannot be read: ${each.join('; ')}`,
+        "If they use TLS, pass --ca-cert, --peer-cert and --peer-key, or the node's --config. " +
+          `${ways}`,
       );
     }
   }

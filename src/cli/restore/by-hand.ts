@@ -65,7 +65,7 @@ async function restoreFrom(
     .fetch(source, {
       onProgress: (doneBytes) => progress.show({ what: 'Fetching', doneBytes, totalBytes }),
       onReplay: (revision) => {
-        const what = `Making the changes again, up to revision ${revision}`;
+        const what = `Replaying changes, now at revision ${revision}`;
         progress.show({ what, doneBytes: 0, totalBytes: null });
       },
     })
@@ -80,7 +80,7 @@ async function restoreFrom(
     await confirmLineage(lineage, seen, session);
   } else if (!isOn('yes', invocation)) {
     await confirm({
-      sentence: `\n${config.dataDir} becomes a cluster of its own.`,
+      sentence: `\nThis restores ${config.dataDir} as a new, separate cluster.`,
       word: 'restore',
       command: commandLineWith('--yes', seen),
       terminal,

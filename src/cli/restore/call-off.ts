@@ -20,13 +20,13 @@ export async function callOff(invocation: Invocation, session: Session): Promise
   await throwIfNodeWouldRefuse(order, invocation, session);
   await (lineage === null
     ? confirmWithoutLineage(node.name, invocation, session)
-    : confirmLineage(lineage, invocation, session, 'The cluster then does not go back.'));
+    : confirmLineage(lineage, invocation, session, 'This cancels the rollback.'));
   await askNode(wayTo(at), { method: 'restore', order }, bounds);
-  const next =
-    lineage === null ? 'looks at the others anew' : `goes on in lineage ${lineage} as before`;
+  const next = lineage === null ? 'checks its peers again' : `continues in lineage ${lineage}`;
   // The node must persist the cancellation first, which can fail. Only its status shows the result.
   invocation.terminal.out(
-    `Node ${node.name} was told to let go of the plan. Once it has, it ${next}: see "e2d status".\n`,
+    `Asked node ${node.name} to cancel the restore plan. After cancelling, it ${next}. Run ` +
+      '"e2d status" to check.\n',
   );
   return 0;
 }
@@ -40,7 +40,7 @@ async function confirmWithoutLineage(
   if (isOn('yes', invocation)) return;
   await confirm({
     sentence:
-      'If the coordinator of the plan has carried it out and comes back, there are two clusters.',
+      "If the plan's coordinator has already restored and comes back, there will be two clusters.",
     word: name,
     command: commandLineWith('--yes', invocation),
     terminal: invocation.terminal,

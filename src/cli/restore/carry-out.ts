@@ -60,8 +60,8 @@ export async function throwIfNodeWouldRefuse(
   const obstacle = await obstacleTo(order, invocation, session);
   if (obstacle === null) return;
   throw refused(
-    `The node would refuse this order: ${obstacle}.`,
-    'Nothing was done, and your word is not needed. "e2d status" says what the node waits for.',
+    `The node would refuse this request: ${obstacle}.`,
+    'Nothing was changed. Run "e2d status" to see what the node is waiting for.',
   );
 }
 
@@ -73,7 +73,7 @@ export async function confirmLineage(
   lineage: string,
   invocation: Invocation,
   { signal }: Session,
-  sentence = `This gives up what lineage ${lineage} wrote after the source.`,
+  sentence = `This discards all writes of lineage ${lineage} that are not in the restored data.`,
 ): Promise<void> {
   const named = ownFlag('lineage', invocation);
   if (typeof named === 'string') refuseOtherLineage(named, lineage);
@@ -106,7 +106,7 @@ export async function carryOut(
   const before = await askInspection(node, { timeoutMs, signal });
   const tell = (line: string) => terminal.err(`${line}\n`);
   await askNode(wayTo(node), { method: 'restore', order, leftBehind }, { timeoutMs, signal });
-  tell('The node has taken the order; to end this command does not end the restore.');
+  tell('The node accepted the request. The restore continues even if you stop this command.');
   const watch = new RestoreWatch({
     kind: order.kind,
     lineage: before.cluster.lineage,
@@ -124,7 +124,7 @@ export async function carryOut(
   const written = await askReceipt(node, { timeoutMs, signal });
   terminal.out(
     written === null
-      ? '\nDone. The node has written no receipt: its log says why.\n'
+      ? '\nDone. The node wrote no receipt; see its log for the reason.\n'
       : `\nDone.\n${renderReceipt(written.receipt, written.path)}`,
   );
 }

@@ -16,8 +16,9 @@ export function requestOf(invocation: Invocation, { listing }: BackupReader): Re
   if (argument === undefined) {
     if (flagged !== null) return flagged;
     throw refused(
-      'No snapshot is named.',
-      'Give its ID, "latest", --to-time or --to-revision. "e2d snapshot list" shows the IDs.',
+      'No snapshot was specified.',
+      'Pass a snapshot ID, "latest", --to-time or --to-revision. Run "e2d snapshot list" to ' +
+        'see the IDs.',
     );
   }
   const named = requestNamed(argument, listing.entries);
@@ -35,7 +36,9 @@ export async function warnOfLaterChanges(
   if (revision !== null || entry.kind !== 'e2d') return;
   const newest = newestIn(await backup.logOf(entry));
   if (newest <= entry.record.revision) return;
-  const warning = `Changes up to revision ${newest} are stored after this snapshot, and are left out. To include them, give ${entry.id}@latest.`;
+  const warning =
+    `The backup store has later changes, up to revision ${newest}, that this snapshot does not ` +
+    `include. To include them, pass ${entry.id}@latest.`;
   printWarnings([warning], invocation);
 }
 

@@ -27,13 +27,16 @@ export function chosenSource(
     const status = own?.source.kind === 'survivor' ? own.source.survivor.status : null;
     // Data from before an earlier restore may be all that is left, so an operator may choose it.
     if (own !== undefined && status !== null) return own;
-    const why = own?.unfit ?? 'it is not asked';
-    throw refused(`The data of this node cannot be taken: ${why}.`, 'Name another source.');
+    const why = own?.unfit ?? 'it was not checked';
+    throw refused(`Cannot use this node's data: ${why}.`, 'Choose another source with --source.');
   }
   const snapshot = find(named);
   if (snapshot.obstacle !== null) {
     const why = snapshot.obstacle;
-    throw refused(`Snapshot ${snapshot.id} cannot be taken: ${why}`, 'Name another source.');
+    throw refused(
+      `Cannot use snapshot ${snapshot.id}: ${why}`,
+      'Choose another source with --source.',
+    );
   }
   const source: Source = { kind: 'snapshot', snapshot };
   return { source, revision: snapshot.revision, lost: lossOf(source, ranked), unfit: null };
@@ -42,8 +45,10 @@ export function chosenSource(
 function proposed({ best, unfathomed, sources }: RankedSources, withOwnData: string): RankedSource {
   if (unfathomed.length > 0) {
     throw refused(
-      `${describeUnknownData(unfathomed)}: it may be more than all that is known.`,
-      `Wait until its etcd answers, or run "e2d status" there for the cause; or go on all the same with what is here: "${withOwnData}", or with a snapshot: --source ID.`,
+      `${describeUnknownData(unfathomed)}, and may be newer than every known source.`,
+      'Wait until etcd responds there, or run "e2d status" there to see why it does not. To ' +
+        `continue anyway, run "${withOwnData}" for this node's data, or pass --source ID for a ` +
+        'snapshot.',
     );
   }
   if (best === null) {
@@ -53,22 +58,22 @@ function proposed({ best, unfathomed, sources }: RankedSources, withOwnData: str
     );
     const otherwise = hasOwn
       ? `To continue with the data on this node, run "${withOwnData}".`
-      : '"e2d status" lists the other options.';
+      : 'Run "e2d status" to see the other options.';
     throw refused(
-      'Nothing is left that the cluster could be rebuilt from.',
-      `Bring a member or the backup store back, or name a snapshot with --source. ${otherwise}`,
+      'There is no usable source to rebuild the cluster from.',
+      `Bring back a member or the backup store, or choose a snapshot with --source. ${otherwise}`,
     );
   }
   const { source } = best;
   if (source.kind === 'snapshot' || source.survivor.isOwn) return best;
   throw refused(
-    `The most complete source is the data of ${source.survivor.name}, and not here.`,
-    `Run "e2d recover" on ${source.survivor.name}; or name another source with --source.`,
+    `The most complete data is on ${source.survivor.name}, not on this node.`,
+    `Run "e2d recover" on ${source.survivor.name}, or choose another source with --source.`,
   );
 }
 
 /** Returns a clause such as `How much data n1 has is not known`. */
 export function describeUnknownData(survivors: readonly Survivor[]): string {
   const names = joinWithAnd(survivors.map(({ name }) => name));
-  return `How much data ${names} ${survivors.length === 1 ? 'has' : 'have'} is not known`;
+  return `The latest revision on ${names} is unknown`;
 }

@@ -53,10 +53,12 @@ export function damageLines({ node, etcd, peers }: StatusReport): readonly strin
   const unchecked = nodes.filter(isUnchecked).map(({ name }) => name);
   if (names.length === 0) return [];
   return [
-    `The data on ${joinWithAnd(names.toSorted())} is damaged. Later writes that only it holds will be lost.`,
+    `The data on ${joinWithAnd(names.toSorted())} is damaged. Later writes that only it holds ` +
+      'will be lost.',
     'Their number is unknown.',
     ...unchecked.map(
-      (name) => `The database on ${name} may still be readable. "e2d recover" there checks it.`,
+      (name) =>
+        `The database on ${name} may still be readable. Run "e2d recover" there to check it.`,
     ),
   ];
 }

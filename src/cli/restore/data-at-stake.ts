@@ -15,7 +15,7 @@ export function peerDataBlocker({ peers, waitingFor }: StatusReport): string | n
   );
   if (holders.length === 0) return null;
   const names = joinWithAnd(holders.map(({ name }) => name));
-  return `${names} ${holders.length === 1 ? 'has' : 'have'} data, or may have, and data outranks every snapshot (S2)`;
+  return `${names} may still have data, which takes precedence over any snapshot (S2)`;
 }
 
 /**

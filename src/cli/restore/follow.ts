@@ -29,25 +29,27 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
   const { watch, tell, signal, waitMs, pauseMs = 300, nowMs = () => performance.now() } = options;
   const endMs = nowMs() + waitMs;
   let heardMs = nowMs();
-  let isKnownSnapshotMissing = false;
+  let isUnresponsive = false;
   let sureMs = heardMs;
   /** Why the outcome was unknown in the last answer. Kept because a failed e2d answers no more. */
   let doubt: string | null = null;
   for (;;) {
     if (signal.aborted) {
       // If e2d has exited, only its next start shows whether it still has the request.
-      throw isKnownSnapshotMissing ? unheard(doubt) : followInterruptedError(watch, signal.reason);
+      throw isUnresponsive ? unresponsive(doubt) : followInterruptedError(watch, signal.reason);
     }
     const report = await reportOrNull(options);
     const silentMs = nowMs() - heardMs;
-    if (report === null && silentMs >= missedAfterMs && !isKnownSnapshotMissing) {
-      isKnownSnapshotMissing = true;
-      tell('The e2d that took the order does not answer: it may have ended, or be starting again.');
+    if (report === null && silentMs >= missedAfterMs && !isUnresponsive) {
+      isUnresponsive = true;
+      tell(
+        'The e2d that accepted the request is not responding. It may have exited or be restarting.',
+      );
     }
-    if (report === null && silentMs >= stopFollowingAfterMs) throw unheard(doubt);
+    if (report === null && silentMs >= stopFollowingAfterMs) throw unresponsive(doubt);
     if (report !== null) {
       heardMs = nowMs();
-      isKnownSnapshotMissing = false;
+      isUnresponsive = false;
       const { lines, verdict } = watch.note(report);
       for (const line of lines) tell(line);
       if (verdict.kind === 'done') return report;
@@ -58,7 +60,7 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
       if (doubt === null) sureMs = heardMs;
       else if (heardMs - sureMs >= unsureForMs) throw unsure(doubt);
     }
-    if (nowMs() >= endMs) throw report === null ? unheard(doubt) : unfinished(watch, report);
+    if (nowMs() >= endMs) throw report === null ? unresponsive(doubt) : unfinished(watch, report);
     await pause(pauseMs, undefined, { signal }).catch(() => undefined);
   }
 }
@@ -74,10 +76,11 @@ async function reportOrNull({ ask, watch, signal }: FollowOptions): Promise<Insp
 }
 
 function failed(sentence: string): E2dError {
-  return new E2dError(`The restore came to nothing: ${sentence}.`, {
+  return new E2dError(`The restore failed: ${sentence}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy:
-      'The data is where it was. Look at "e2d status", remove the cause, and try again. If the snapshot is damaged, name an older one from "e2d snapshot list".',
+      'The existing data is unchanged. Run "e2d status", fix the cause, and try again. If the ' +
+      'snapshot is damaged, choose an older one from "e2d snapshot list".',
   });
 }
 
@@ -89,9 +92,9 @@ function blocked(sentence: string, command: string): E2dError {
 }
 
 function unsure(sentence: string): E2dError {
-  return new E2dError(`Whether the restore is carried out is not known: ${sentence}.`, {
+  return new E2dError(`The outcome of the restore is unknown: ${sentence}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
-    remedy: 'Do not give the order again before "e2d status" on the other nodes shows it.',
+    remedy: 'Do not repeat the request until "e2d status" on the other nodes shows the outcome.',
   });
 }
 
@@ -99,10 +102,12 @@ function unsure(sentence: string): E2dError {
 function overtaken(by: readonly string[]): E2dError {
   const who = by.length === 0 ? 'another node' : by.join(' or ');
   return new E2dError(
-    `This order was not carried out: the cluster was rebuilt by the order that ${who} got.`,
+    `This request was not carried out: a request to ${who} rebuilt the cluster first.`,
     {
       code: 'E2D_RESTORE_FAILED',
-      remedy: `This node joins that cluster, and its former data is moved aside. The receipt on ${who} says what was kept.`,
+      remedy:
+        `This node joins that cluster, and its old data is moved aside. The receipt on ${who} ` +
+        'shows what was kept.',
     },
   );
 }
@@ -112,32 +117,38 @@ function overtaken(by: readonly string[]): E2dError {
  * it could restore the cluster twice.
  */
 function followInterruptedError({ kind }: RestoreWatch, cause: unknown): E2dError {
-  return new E2dError('This command has ended, and the restore goes on in the cluster.', {
+  return new E2dError('This command was interrupted, but the restore continues in the cluster.', {
     code: 'E2D_RESTORE_UNFINISHED',
-    remedy: `Do not give the order again: "e2d status" shows how far it is.${wayBack(kind)}`,
+    remedy: `Do not repeat the request. Run "e2d status" to see the progress.${cancelHint(kind)}`,
     cause,
   });
 }
 
-function unheard(doubt: string | null): E2dError {
+function unresponsive(doubt: string | null): E2dError {
   if (doubt !== null) return unsure(doubt);
-  return new E2dError('The restore is not done yet: the e2d that took the order does not answer.', {
-    code: 'E2D_RESTORE_UNFINISHED',
-    remedy:
-      'Start it again, if it has ended; "e2d status" on any node shows whether the restore goes on.',
-  });
+  return new E2dError(
+    'The restore has not finished: the e2d that accepted the request is not responding.',
+    {
+      code: 'E2D_RESTORE_UNFINISHED',
+      remedy:
+        'If it has exited, start it again. Run "e2d status" on any node to see whether the ' +
+        'restore continues.',
+    },
+  );
 }
 
 /** Explains how to cancel a rollback request. Empty for other kinds, which cannot be cancelled. */
-function wayBack(kind: RestoreWatch['kind']): string {
+function cancelHint(kind: RestoreWatch['kind']): string {
   return kind === 'goBack'
-    ? ' Until all nodes are ready for it, "e2d restore --call-off" on this node withdraws it.'
+    ? ' To cancel it, run "e2d restore --call-off" on this node before all nodes are ready.'
     : '';
 }
 
 function unfinished({ kind }: RestoreWatch, { next }: InspectReport): E2dError {
-  return new E2dError(`The restore is not done yet: what comes next is: ${next}.`, {
+  return new E2dError(`The restore has not finished yet. Next: ${next}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
-    remedy: `It goes on without this command: "e2d status" and "e2d inspect" show how.${wayBack(kind)}`,
+    remedy:
+      'It continues without this command. Run "e2d status" or "e2d inspect" to see the ' +
+      `progress.${cancelHint(kind)}`,
   });
 }

@@ -27,11 +27,15 @@ export async function withSource<T>(
   const moment = momentOf(invocation);
   const { argument } = invocation;
   if (argument === undefined && moment === null) {
-    throw usageError('Name a snapshot, a file or a moment.', invocation);
+    throw usageError('Specify a snapshot, a file or a point in time.', invocation);
   }
   const path = resolve(environment.cwd, argument ?? '');
   if (argument !== undefined && (await isFile(path))) {
-    if (moment !== null) throw usageError('A file has no changes after it.', invocation);
+    if (moment !== null)
+      throw usageError(
+        '--to-time and --to-revision cannot be used with a file, which has no change log.',
+        invocation,
+      );
     const keys = await readKeys(snapshotKeyFilesOf(values, environment));
     return work({ kind: 'file', path, keys });
   }
@@ -46,8 +50,8 @@ export async function withSource<T>(
 }
 
 function noSuchFile(path: string): E2dError {
-  return new E2dError(`There is no file ${path}.`, {
+  return new E2dError(`The file ${path} was not found.`, {
     code: 'E2D_SNAPSHOT_UNKNOWN',
-    remedy: 'Name a file with a snapshot, or an ID that "e2d snapshot list" shows.',
+    remedy: 'Pass a snapshot file, or an ID from "e2d snapshot list".',
   });
 }

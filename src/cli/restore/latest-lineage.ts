@@ -25,14 +25,20 @@ export function latestLineage(
   const since = lineagesSince(entries, known).filter((one) => !isLeft || one !== own);
   const [latest, ...others] = since;
   if (latest === undefined) {
-    const sentence = `Since the data here was written, this machine was in cluster ${successor?.clusterId}, of which nothing is left here or in the store.`;
+    const sentence =
+      "This node's data is outdated: the machine later belonged to cluster " +
+      `${successor?.clusterId}, which has no data on this node or in the backup store.`;
     return { lineage: null, sentence };
   }
   if (others.length > 0) {
-    const sentence = `Lineages ${joinWithAnd(since)} may each be the latest: one took up where the other ended, as the cluster itself or as a copy.`;
+    const sentence =
+      `Cannot tell which of the lineages ${joinWithAnd(since)} is the latest: one continues ` +
+      'from the other, but may be only a copy of the cluster.';
     return { lineage: null, sentence };
   }
   if (latest === own) return { lineage: latest, sentence: null };
-  const sentence = `After the data here was written, the cluster went on as lineage ${latest}: that one's writes count.`;
+  const sentence =
+    `This node's data is outdated: the cluster later continued as lineage ${latest}, whose ` +
+    'writes take precedence.';
   return { lineage: latest, sentence };
 }

@@ -38,12 +38,12 @@ export function memberPlanOf(
     ...problemsOfSeveral(given, members),
     ...(members.length === requiredSize
       ? []
-      : [`--initial-cluster names ${members.length} members, and -n is ${requiredSize}.`]),
+      : [`--initial-cluster lists ${members.length} members, but -n is ${requiredSize}.`]),
     ...(own === undefined
-      ? [`--initial-cluster names no member at ${peerUrl}, this node's peer URL.`]
+      ? [`--initial-cluster does not include this node's peer URL ${peerUrl}.`]
       : []),
     ...(own !== undefined && asked !== null && asked !== own.name
-      ? [`--initial-cluster calls this node ${own.name}, and --name says ${asked}.`]
+      ? [`--initial-cluster names this node ${own.name}, but --name is ${asked}.`]
       : []),
   ];
   if (problems.length > 0) throw badConfig({ problems, warnings: [] }, help);
@@ -61,18 +61,18 @@ function problemsOfSeveral(
   return [
     ...(token === undefined && !isAlone
       ? [
-          '--initial-cluster needs an --initial-cluster-token that is the same on each node and ' +
-            `was never used, such as ${drawToken()}.`,
+          '--initial-cluster requires an --initial-cluster-token that is the same on every ' +
+            `node and has never been used, such as ${drawToken()}.`,
         ]
       : []),
     ...(isLatest && !isAlone
       ? [
-          '"latest", or a time, may be another one on the next node; name the snapshot by its ID, ' +
-            'or the moment with --to-revision.',
+          '"latest" or a time may select a different restore point on each node. Pass a ' +
+            'snapshot ID or --to-revision.',
         ]
       : []),
     ...(new Set(names).size < names.length || new Set(urls).size < urls.length
-      ? ['--initial-cluster names a member twice.']
+      ? ['--initial-cluster lists a member twice.']
       : []),
   ];
 }

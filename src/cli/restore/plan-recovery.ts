@@ -104,7 +104,8 @@ function refuseWithoutLineage({ lineage, sentence }: LatestLineage, withOwnData:
   if (lineage !== null) return;
   throw refused(
     sentence,
-    `Bring back the disk that was in use last; or go on with what is here: "${withOwnData}", or with a snapshot: --source ID.`,
+    `Reattach the disk that was used last. To continue without it, run "${withOwnData}" for ` +
+      "this node's data, or pass --source ID for a snapshot.",
   );
 }
 
@@ -119,7 +120,9 @@ function refuseUnreadableStore(
 ): void {
   if (snapshots === null || problem === null) return;
   throw refused(
-    `The snapshots of this cluster may hold more than what is left here, and cannot be read: ${problem.replace(/\.$/, '')}.`,
-    `Have the store readable for this command; or go on with what is here: "${withOwnData}".`,
+    'Cannot read the backup store, which may have newer data than the surviving nodes: ' +
+      `${problem.replace(/\.$/, '')}.`,
+    "Give this command access to the backup store. To continue with this node's data instead, " +
+      `run "${withOwnData}".`,
   );
 }

@@ -43,7 +43,7 @@ export async function preflightRestore(
   );
   const refusal = blocker(
     `The node would refuse this request: ${obstacle}.`,
-    'Nothing was changed. "e2d status" shows what the node is waiting for.',
+    'Nothing was changed. Run "e2d status" to see what the node is waiting for.',
     'E2D_RESTORE_REFUSED',
   );
   const data = source ?? ownData(disk);

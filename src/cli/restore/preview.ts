@@ -10,6 +10,7 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
+import { testOutcomeNames } from '../snapshot/render.ts';
 import { damageLines } from './damaged-data.ts';
 import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
 import { formatRevisionRange } from './receipt.ts';
@@ -47,20 +48,20 @@ export function discardedRangeOf(parts: PreviewParts): RevisionRange | null {
 
 /** Compares a running cluster with the snapshot that it will be rolled back to. */
 export function renderRollback(parts: PreviewParts): string {
-  const { report, entry } = parts;
+  const { report } = parts;
   return [
     ...sideBySide(parts),
     '',
-    ...leftBehindLines(parts),
-    'First e2d takes a fresh snapshot, which keeps all that is there then.',
-    'While the cluster goes back, clients are shut out; what they write between the fresh snapshot',
-    'and that moment is in neither: stop what writes before you go on.',
-    `Data from before is moved aside on all ${report.cluster.requiredSize} nodes.`,
+    keptLine(parts),
+    discardedLine(parts),
+    'Safety snapshot: e2d first takes a new snapshot of the current data.',
+    'Warning: writes after the safety snapshot are in neither snapshot. Stop all writers first.',
+    'Downtime: the cluster does not serve clients during the rollback.',
+    'Also rolled back: users, roles, whether authentication is enabled, and the desired etcd',
+    '  settings with their history.',
+    'Afterwards: the cluster has a new lineage, with revisions far above all earlier ones.',
+    `Will be moved aside: the current data on all ${report.cluster.requiredSize} nodes.`,
     ...expiryLines,
-    'Afterwards the cluster has a new lineage, and its revisions go on far above both.',
-    'Users and roles come back as they were then, too, and whether etcd demands them; so do the',
-    'flags that were ordered for every etcd, and the history of such orders.',
-    ...(entry.kind === 'e2d' ? [] : ['Nothing is known of what this snapshot holds.']),
     '',
   ].join('\n');
 }
@@ -72,7 +73,7 @@ export function renderApproval(parts: PreviewParts): string {
     ...snapshotLines(parts),
     '',
     ...atStakeLines(parts),
-    ...(range === null ? [] : [`What is known to be left behind: ${formatRevisionRange(range)}.`]),
+    ...(range === null ? [] : [`Will be discarded: at least ${formatRevisionRange(range)}.`]),
     '',
   ].join('\n');
 }
@@ -89,13 +90,15 @@ export function renderRebuild(parts: PreviewParts): string {
       salvage === undefined || (isOwn && salvage.revision <= entry.record.revision)
         ? []
         : [
-            `The database on ${name} is readable up to revision ${salvage.revision}. "e2d recover" there can keep it.`,
+            `The database on ${name} is readable up to revision ${salvage.revision}. To keep ` +
+              'that data, run "e2d recover" there instead.',
           ],
   );
   return [
     ...snapshotLines(parts),
     '',
-    `The cluster is rebuilt from this snapshot, with ${node.name} as its first member.`,
+    `The cluster will be rebuilt from this snapshot, with ${node.name} as its first member.`,
+    keptLine(parts),
     ...(isOwn ? [] : [`Will be discarded: all writes of lineage ${cluster.lineage}.`]),
     ...(range === null ? [] : [`Will be discarded: ${formatRevisionRange(range)}.`]),
     ...salvageable,
@@ -103,7 +106,7 @@ export function renderRebuild(parts: PreviewParts): string {
     ...(away.length === 0
       ? []
       : [`Writes that reached only ${joinWithAnd(away)} will be lost too.`]),
-    'The damaged data is moved aside.',
+    'Will be moved aside: the damaged data.',
     ...expiryLines,
     '',
   ].join('\n');
@@ -118,19 +121,29 @@ function snapshotLines(parts: PreviewParts): readonly string[] {
   return rows.map(([name = '', fact]) => `${name.padEnd(width)}  ${fact}`);
 }
 
-function atStakeLines({ report, entry }: PreviewParts): readonly string[] {
+function atStakeLines(parts: PreviewParts): readonly string[] {
+  const { report, entry } = parts;
   const held = peerDataBlocker(report);
-  if (held !== null) return [`Not now: ${held}.`];
+  if (held !== null) return [`Blocked: ${held}.`];
   const away = unreachableVoters(report, entry);
+  const size = report.cluster.requiredSize;
   return [
-    `No node here has data: all ${report.cluster.requiredSize} restore this snapshot, as a new lineage.`,
+    `No reachable node has data. All ${size} nodes will restore this snapshot as a new lineage.`,
+    keptLine(parts),
     ...(away.length === 0
       ? []
       : [
-          `NOT HERE, though of the cluster that the snapshot is of: ${joinWithAnd(away)}.`,
-          'What may still be there is given up, and does not come back with the machine (S2).',
+          `UNREACHABLE members of the snapshot's cluster: ${joinWithAnd(away)}.`,
+          'Will be discarded: any data on those members, even if they come back (S2).',
         ]),
   ];
+}
+
+function keptLine({ entry, changedAtMs }: PreviewParts): string {
+  const time = changedAtMs === undefined ? entry.takenAt : utcSeconds(changedAtMs);
+  return entry.kind === 'e2d'
+    ? `Will be kept: the data as of revision ${entry.record.revision} (${time}).`
+    : `Will be kept: the data in this snapshot (${time}). Its revision and content are unknown.`;
 }
 
 function sideBySide(parts: PreviewParts): string[] {
@@ -144,7 +157,7 @@ function sideBySide(parts: PreviewParts): string[] {
     size: sizeNow(report),
   };
   const rows = snapshotFacts(parts).map(([name, fact]) => [name, now[name] ?? '', fact]);
-  return table(['', 'THE CLUSTER', `SNAPSHOT ${entry.id}`], rows, ['THE CLUSTER']);
+  return table(['', 'CLUSTER NOW', `SNAPSHOT ${entry.id}`], rows, ['CLUSTER NOW']);
 }
 
 /** Prefers the size from the node's own etcd, because the members are polled less often. */
@@ -164,10 +177,10 @@ function snapshotFacts({
   const proof = entry.kind === 'e2d' ? entry.proof : null;
   const age = (utc: string) => formatAge(nowMs - Date.parse(utc));
   const agoOf = (utc: string) => `${age(utc)} ago (${utc})`;
-  const proven =
+  const testResult =
     proof === null
-      ? 'never'
-      : `${{ proven: 'yes', inconclusive: 'not compared', failed: 'FAILED' }[reportedTestOutcome(proof)]}, ${age(proof.provenAt)} ago`;
+      ? 'none'
+      : `${testOutcomeNames[reportedTestOutcome(proof)]}, ${age(proof.provenAt)} ago`;
   return [
     ['lineage', record?.lineage ?? '?'],
     ['revision', String(record?.revision ?? '?')],
@@ -179,43 +192,33 @@ function snapshotFacts({
     ['size', formatSize(record?.content.sizeBytes ?? entry.storedBytes)],
     // Only a restore test counts the keys.
     ...(proof?.keys == null ? [] : [['keys', String(proof.keys)] as const]),
-    ['proven', proven],
+    ['restore test', testResult],
   ];
 }
 
-function leftBehindLines(parts: PreviewParts): readonly string[] {
-  const { report, entry } = parts;
+function discardedLine(parts: PreviewParts): string {
+  return `Will be discarded: ${describeRollbackLoss(parts)}.`;
+}
+
+function describeRollbackLoss(parts: PreviewParts): string {
+  const { report, entry, position } = parts;
   if (parts.isOfPast) {
-    return [
-      'This snapshot is of the cluster’s past, before it was last restored: ALL that it wrote since',
-      'then is left behind.',
-    ];
+    return 'ALL writes after this snapshot, which is from before the last restore';
   }
-  if (parts.undoesRestore) {
-    return [
-      'This undoes the last restore: the cluster had this snapshot’s state before. ALL that was written',
-      'since that restore is left behind.',
-    ];
-  }
+  if (parts.undoesRestore) return 'ALL writes since the last restore. This undoes that restore';
   if (entry.kind !== 'e2d' || entry.record.lineage !== report.cluster.lineage) {
-    return [
-      'This snapshot is not of the cluster’s lineage: EVERYTHING that the cluster holds is left behind.',
-    ];
+    return "ALL data in the cluster. This snapshot is not from the cluster's lineage";
   }
-  if (parts.position === null) {
-    return ['HOW MUCH is left behind is not known: etcd does not say now how far it has come.'];
+  if (position === null) {
+    return 'ALL writes after this snapshot. Their number is unknown: etcd is not responding';
   }
-  if (isBehind(parts.position, entry.record)) {
-    return [
-      'The cluster was rolled back after this snapshot: ALL that it wrote since then is left behind.',
-    ];
+  if (isBehind(position, entry.record)) {
+    return 'ALL writes since the cluster was rolled back, which happened after this snapshot';
   }
   const range = discardedRangeOf(parts);
-  return [
-    range === null
-      ? 'Nothing was written after the snapshot, as etcd says now.'
-      : `What is left behind: ${formatRevisionRange(range)}, and what is written until then.`,
-  ];
+  return range === null
+    ? 'any writes from now until the restore starts. There are none after the snapshot so far'
+    : `${formatRevisionRange(range)} and all writes until the restore starts`;
 }
 
 function namesOf(members: readonly { readonly name: string; readonly id: string }[]): string {

@@ -8,38 +8,38 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
   const of = source.revision === null ? '' : ` (revision ${source.revision})`;
   const rows: readonly Row[] = [
     ['kept', `${source.name}${of}`],
-    ['left behind', leftBehindInWords(receipt)],
-    ['', securedInWords(receipt)],
-    ['lineage before', before.lineage ?? 'not known'],
-    ['lineage now', `${after.lineage}, cluster ${after.clusterId ?? 'not known'}`],
+    ['discarded', describeDiscarded(receipt)],
+    ['', describeSafetySnapshot(receipt)],
+    ['old lineage', before.lineage ?? 'unknown'],
+    ['new lineage', `${after.lineage}, cluster ${after.clusterId ?? 'unknown'}`],
     ['moved aside', movedAside.length === 0 ? `nothing on ${node}` : movedAside.join(', ')],
-    ['', 'the other nodes keep theirs beside their data likewise'],
+    ['', 'on other nodes, any old data is moved aside in the same way'],
     ['receipt', `${path} on ${node}`],
     ...(receipt.warnings ?? []).map((warning): Row => ['WARNING', warning]),
   ];
   return linesOf(rows);
 }
 
-function securedInWords({ freshSnapshot, kind, copy }: RestoreReceipt): string {
-  if (copy !== undefined) return 'nothing was written after that';
-  const rest = 'what was written after that one is only in what was moved aside';
-  if (freshSnapshot !== null) return `it is in ${freshSnapshot}; ${rest}`;
+function describeSafetySnapshot({ freshSnapshot, kind, copy }: RestoreReceipt): string {
+  if (copy !== undefined) return 'no writes were lost';
+  const rest = 'later writes are only in the data that was moved aside';
+  if (freshSnapshot !== null) return `saved in snapshot ${freshSnapshot}; ${rest}`;
   return kind === 'goBack'
-    ? `it is in the newest snapshot of the lineage before (see "e2d snapshot list"); ${rest}`
-    : 'no snapshot was taken of it';
+    ? `saved in the old lineage's newest snapshot (see "e2d snapshot list"); ${rest}`
+    : 'no snapshot was taken before the restore';
 }
 
 /**
  * Describes the discarded writes. If none are known, it does not claim that there were none,
  * because the content of lost disks is unknown.
  */
-function leftBehindInWords({ source, before, leftBehind, copy }: RestoreReceipt): string {
-  if (copy !== undefined) return `the history of the keys, to revision ${copy.ofRevision}`;
+function describeDiscarded({ source, before, leftBehind, copy }: RestoreReceipt): string {
+  if (copy !== undefined) return `the key history up to revision ${copy.ofRevision}`;
   if (leftBehind !== null) return formatRevisionRange(leftBehind);
   const isOfOther = source.lineage !== null && source.lineage !== before.lineage;
   return isOfOther && before.lineage !== null
-    ? `all of lineage ${before.lineage}`
-    : 'what was written after it, if anything was';
+    ? `all data of lineage ${before.lineage}`
+    : 'later writes, if there were any';
 }
 
 /** Formats a range such as `revisions 891 to 900 (10)`. */

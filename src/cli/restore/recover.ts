@@ -71,8 +71,10 @@ async function settledReport(
     const isSettled = !hasQuorum && !report.peers.some(({ liveness }) => liveness === 'suspect');
     if (isSettled || systemClock.nowMs() >= endMs) return report;
     const seconds = settledWithinMs / 1_000;
-    const found = hasQuorum ? 'The cluster has quorum' : 'Another node may still live';
-    const sentence = `${found}, as far as this node knows. Looking for ${seconds} s whether it was only just lost.`;
+    const found = hasQuorum
+      ? 'The cluster appears to have quorum'
+      : 'Another node may still be running';
+    const sentence = `${found}. Waiting up to ${seconds} s in case it has only just failed.`;
     if (!isTold) terminal.err(`${sentence}\n`);
     await pause(lookEveryMs, undefined, { signal });
   }

@@ -15,17 +15,19 @@ export function restoreModeOf(report: StatusReport): RestoreMode {
   if (awaitsRestore(report)) return 'approve';
   if (quorum.state === 'held' && cluster.lineage !== null) return 'goBack';
   if (quorum.witnesses.length > 0)
-    throw localEtcdOnlyError(report, 'Type "e2d restore" on one of them.');
+    throw localEtcdOnlyError(report, 'Run "e2d restore" on one of those nodes.');
   if (quorum.state === 'lost') {
     throw refused(
-      'The cluster has lost its quorum, and cannot be asked to go back.',
-      'Bring the other members back; if they are gone for good, "e2d recover" shows what is left. "e2d recover --source ID" restores a snapshot without quorum.',
+      'Cannot roll back the cluster: it has lost quorum.',
+      'Bring the other members back. If they are permanently lost, run "e2d recover" to see ' +
+        'the remaining data, or "e2d recover --source ID" to restore a snapshot without quorum.',
     );
   }
-  const why = waitingFor === null ? `it is ${node.state}` : `it waits: ${waitingFor.sentence}`;
+  const why = waitingFor === null ? `its state is ${node.state}` : `${waitingFor.sentence}`;
   throw refused(
-    `Node ${node.name} can restore nothing now: ${why}.`,
-    'Look at "e2d status", and try again once it waits for your word or the cluster runs.',
+    `Node ${node.name} cannot restore now: ${why}.`,
+    'Run "e2d status". Try again when the node is waiting for confirmation, or when the ' +
+      'cluster is running.',
   );
 }
 
@@ -54,35 +56,39 @@ export function recoverableLineage(report: StatusReport): string {
   const { quorum, cluster, node } = report;
   if (quorum.state === 'held') {
     throw refused(
-      'The cluster has quorum: there is nothing to recover from.',
-      'To have it go back to a snapshot, use "e2d restore ID".',
+      'The cluster has quorum, so it does not need recovery.',
+      'To roll it back to a snapshot, run "e2d restore ID".',
     );
   }
-  if (quorum.witnesses.length > 0) throw localEtcdOnlyError(report, 'Nothing is to be recovered.');
+  if (quorum.witnesses.length > 0) throw localEtcdOnlyError(report, 'No recovery is needed.');
   if (cluster.lineage !== null) return cluster.lineage;
   if (node.name === '') {
     throw refused(
-      'This node has just been started, and still looks at its data.',
-      'Try again soon.',
+      'This node has just started and is still checking its data.',
+      'Try again shortly.',
     );
   }
   if (quorum.state === 'lost') {
     throw refused(
-      `Node ${node.name} has data of a cluster that was lost before it had said what it is.`,
-      'Bring its other nodes back; if their data is gone for good, stop e2d and its etcd here, move "member" out of the data dir, and start e2d again: the nodes then restore the newest snapshot, if there is one.',
+      `Node ${node.name} has data from a cluster that lost quorum before it recorded its lineage.`,
+      'Bring the other nodes back. If their data is permanently lost, stop e2d and etcd on ' +
+        'this node, move "member" out of the data directory, and start e2d again. The nodes then ' +
+        'restore the newest snapshot, if there is one.',
     );
   }
   throw refused(
-    `Node ${node.name} knows of no cluster whose quorum could be lost.`,
-    'Run it on a node that has the cluster’s data, and if this one has it, start its e2d anew first; if no node has, see "e2d restore".',
+    `Node ${node.name} does not know of any cluster to recover.`,
+    "Run this command on a node that has the cluster's data. If this node has it, restart e2d " +
+      'first. If no node has it, see "e2d restore".',
   );
 }
 
 /** Returns the error for a node whose own etcd is failing while its peers report quorum. */
 function localEtcdOnlyError({ quorum, node }: StatusReport, remedy: string): E2dError {
   return refused(
-    `The cluster has quorum, by the word of ${joinWithAnd(quorum.witnesses)}: only the etcd of node ${node.name} is cut off, or ill.`,
-    `${remedy} "e2d status" says what this node waits for.`,
+    `The cluster has quorum according to ${joinWithAnd(quorum.witnesses)}. Only the etcd on ` +
+      `${node.name} is disconnected or unhealthy.`,
+    `${remedy} Run "e2d status" to see what this node is waiting for.`,
   );
 }
 
@@ -90,8 +96,8 @@ function localEtcdOnlyError({ quorum, node }: StatusReport, remedy: string): E2d
 export function refuseOtherLineage(named: string, lineage: string): void {
   if (named === lineage) return;
   throw refused(
-    `--lineage ${named} is not the cluster's: it is of lineage ${lineage}.`,
-    'Nothing was done. Look at "e2d status": this may be another cluster than you think.',
+    `--lineage ${named} does not match the cluster's lineage ${lineage}.`,
+    'Nothing was changed. Run "e2d status" to check that this is the right cluster.',
   );
 }
 

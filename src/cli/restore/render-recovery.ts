@@ -1,3 +1,4 @@
+import { joinWithAnd } from '../../../machines/in-series.ts';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import type {
   RankedSource,
@@ -8,6 +9,7 @@ import type { MemberReport, StatusReport } from '../../../machines/status-report
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
+import { testOutcomeNames } from '../snapshot/render.ts';
 import { describeUnknownData } from './chosen-source.ts';
 import { damageLines } from './damaged-data.ts';
 import type { LatestLineage } from './latest-lineage.ts';
@@ -25,9 +27,9 @@ export interface RecoveryView {
   readonly movedAside: readonly string[];
 }
 
-const header = ['SOURCE', 'TERM', 'INDEX', 'REVISION', 'SIZE', 'AGE', 'PROVEN', 'WOULD LOSE'];
+const header = ['SOURCE', 'TERM', 'INDEX', 'REVISION', 'SIZE', 'AGE', 'TESTED', 'WOULD LOSE'];
 /** Columns to drop on a narrow terminal, least important first. */
-const spare = ['TERM', 'INDEX', 'SIZE', 'PROVEN', 'REVISION', 'AGE'];
+const spare = ['TERM', 'INDEX', 'SIZE', 'TESTED', 'REVISION', 'AGE'];
 
 /** S15: compares the remaining sources, and shows what each choice would lose. */
 export function renderRecoverySources(view: RecoveryView): string {
@@ -35,43 +37,45 @@ export function renderRecoverySources(view: RecoveryView): string {
   const { peers, node, cluster } = report;
   const members = report.etcd.membersInData ?? report.members;
   const alive = new Set([node.name, ...peers.filter(isAlive).map(({ name }) => name)]);
-  const silent = members.filter(({ name }) => !alive.has(name));
+  const unreachable = members.filter(({ name }) => !alive.has(name));
   return [
-    `As seen from this node, cluster ${cluster.id ?? 'unknown'} of lineage ${cluster.lineage} is without quorum.`,
-    'What is left of it:',
+    `Cluster ${cluster.id ?? 'unknown'} (lineage ${cluster.lineage}) has no quorum, as seen ` +
+      'from this node.',
     ...(latest.sentence === null ? [] : [latest.sentence]),
+    'Remaining sources:',
     '',
     ...table(
       header,
       ranked.sources.map((one) => rowOf(one, ranked)),
       spare,
     ),
-    ...(olderSnapshots === 0 ? [] : [`and ${olderSnapshots} more snapshots in the store`]),
+    ...(olderSnapshots === 0 ? [] : [`and ${olderSnapshots} more snapshots in the backup store`]),
     // Reasons go below the table, because they may be too wide for a column.
     ...ranked.sources.flatMap(({ source, unfit }) =>
-      unfit === null ? [] : [`${sourceName(source)} is not proposed: ${unfit}.`],
+      unfit === null ? [] : [`Not recommended: ${sourceName(source)} (${unfit}).`],
     ),
     ...(report.etcd.check?.damaged ? [`On this node, ${report.etcd.check.problem}.`] : []),
-    ...(storeProblem === null ? [] : [`The store is not in this list: ${storeProblem}`]),
+    ...(storeProblem === null ? [] : [`The backup store is not listed: ${storeProblem}`]),
     ...(movedAside.length === 0
       ? []
       : [
-          `Data that was moved aside here is not compared. It may be older or newer: ${movedAside.join(', ')}`,
+          'Not compared: data that was moved aside on this node, which may be older or newer: ' +
+            `${movedAside.join(', ')}`,
         ]),
     '',
     ...(allMembersAccountedFor(report, members)
       ? []
-      : unreachableMemberLines(silent.map(({ name, id }) => name || id))),
+      : unreachableMemberLines(unreachable.map(({ name, id }) => name || id))),
     proposalInWords(ranked),
     '',
   ].join('\n');
 }
 
 function proposalInWords({ best, unfathomed }: RankedSources): string {
-  if (unfathomed.length > 0) return `Nothing is proposed. ${describeUnknownData(unfathomed)}.`;
+  if (unfathomed.length > 0) return `Recommended: none. ${describeUnknownData(unfathomed)}.`;
   return best === null
-    ? 'Nothing is left that could be proposed.'
-    : `Proposed: ${sourceName(best.source)}, the most complete source that is known.`;
+    ? 'Recommended: none. No usable source is left.'
+    : `Recommended: ${sourceName(best.source)}, the most complete known source.`;
 }
 
 /**
@@ -99,19 +103,23 @@ function isAlive({ liveness }: StatusReport['peers'][number]): boolean {
 }
 
 function unreachableMemberLines(names: readonly string[]): readonly string[] {
+  const members = names.length === 0 ? 'unreachable members' : joinWithAnd(names);
   return [
-    ...(names.length === 0 ? [] : [`No sign of: ${names.join(', ')}.`]),
-    'Members that do not answer may only be cut off from here, and serve: ask "e2d status" there',
-    'first. If they do, this makes a second cluster that takes writes beside theirs.',
-    'What only they have is not known, and is not counted.',
-    'If one of them can come back with its disk, bring it back instead: nothing is lost then.',
+    ...(names.length === 0 ? [] : [`Unreachable: ${names.join(', ')}.`]),
+    'Warning: unreachable members may still be serving clients behind a network partition.',
+    '  Run "e2d status" there first. If they are, recovery creates a second writable cluster.',
+    `Writes that reached only ${members} will be lost. Their number is unknown.`,
+    'If a member can come back with its disk, bring it back instead: then nothing is lost.',
   ];
 }
 
-function losing(ranked: RankedSource, { lineage, unfathomed, sources }: RankedSources): string {
+function describeLoss(
+  ranked: RankedSource,
+  { lineage, unfathomed, sources }: RankedSources,
+): string {
   const { source, lost, unfit } = ranked;
-  if (unfit !== null) return 'not proposed';
-  if (isOfOtherLineage(source, lineage)) return `all that lineage ${lineage} wrote`;
+  if (unfit !== null) return 'not recommended';
+  if (isOfOtherLineage(source, lineage)) return `all data of lineage ${lineage}`;
   const isAnyDamaged = sources.some(
     ({ source: one }) => one.kind === 'survivor' && one.survivor.damage,
   );
@@ -119,7 +127,7 @@ function losing(ranked: RankedSource, { lineage, unfathomed, sources }: RankedSo
     return lost === null ? '?' : `${formatRevisionRange(lost)} or more`;
   if (lost !== null) return formatRevisionRange(lost);
   const isOlder = source.kind === 'survivor' && source.survivor.status?.isOlder;
-  return isOlder ? 'what came later: it is an older copy' : 'nothing that is known';
+  return isOlder ? 'all later writes (older copy)' : 'no known writes';
 }
 
 function rowOf(ranked: RankedSource, all: RankedSources): readonly string[] {
@@ -135,7 +143,7 @@ function rowOf(ranked: RankedSource, all: RankedSources): readonly string[] {
             String(revision ?? '?'),
             status.dbSizeBytes === null ? '?' : formatSize(status.dbSizeBytes),
           ];
-    return [sourceName(source), ...facts, 'now', '-', losing(ranked, all)];
+    return [sourceName(source), ...facts, 'now', '-', describeLoss(ranked, all)];
   }
   const { raftTerm, raftIndex, ageMs, storedBytes, proof } = source.snapshot;
   return [
@@ -145,8 +153,8 @@ function rowOf(ranked: RankedSource, all: RankedSources): readonly string[] {
     String(revision ?? '?'),
     formatSize(storedBytes),
     formatAge(ageMs),
-    { proven: 'yes', inconclusive: 'not compared', failed: 'FAILED', none: 'never' }[proof],
-    losing(ranked, all),
+    { ...testOutcomeNames, none: 'never' }[proof],
+    describeLoss(ranked, all),
   ];
 }
 
@@ -168,19 +176,17 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
       : [],
   );
   return [
-    `The cluster is built anew from ${sourceName(source)}, with ${report.node.name} as its first member.`,
+    `The cluster will be rebuilt from ${sourceName(source)}, with ${report.node.name} as its ` +
+      'first member.',
     ...(chosen.revision === null
       ? []
       : [`Will be kept: all writes up to revision ${chosen.revision}.`]),
     lossInWords(chosen, view),
     ...damageLines(report),
-    `The data of ${report.node.name} is moved aside.`,
+    `Will be moved aside: the data on ${joinWithAnd([report.node.name, ...others])}.`,
     ...(others.length === 0
       ? []
-      : [
-          `${others.join(', ')}: data there is of the former lineage; it is moved aside,`,
-          'before the node joins the new cluster as a learner.',
-        ]),
+      : [`Will join the new cluster, as a learner first: ${others.join(', ')}.`]),
     ...expiryLines,
     '',
   ].join('\n');
@@ -192,21 +198,26 @@ function lossInWords(
 ): string {
   const status = source.kind === 'survivor' ? source.survivor.status : null;
   if (unfit !== null && status !== null && status.clusterId === report.cluster.id) {
-    return `WHATEVER it lacks is lost for the cluster: ${unfit}.`;
+    return `Will be discarded: ALL writes that this source lacks (${unfit}).`;
   }
   if (unfit !== null || isOfOtherLineage(source, lineage)) {
-    return `It is not of lineage ${lineage ?? 'that the cluster was last'}: EVERYTHING that the cluster holds is lost for it.`;
+    return (
+      'Will be discarded: ALL data in the cluster. This source is not from ' +
+      `${lineage === null ? 'its latest lineage' : `lineage ${lineage}`}.`
+    );
   }
-  const known = lost === null ? null : `Lost for the cluster: ${formatRevisionRange(lost)}.`;
+  const known = lost === null ? null : `Will be discarded: ${formatRevisionRange(lost)}.`;
   const others = ranked.unfathomed.filter(
     (one) => source.kind === 'snapshot' || source.survivor.name !== one.name,
   );
   const none =
     damageLines(report).length > 0
-      ? 'No readable source has more.'
-      : 'Nothing that is known is lost.';
+      ? 'Will be discarded: no writes from any readable source.'
+      : 'Will be discarded: no known writes.';
   if (others.length === 0) return known ?? none;
-  const unknown = `${describeUnknownData(others)}: WHATEVER only that data holds is lost, too.`;
+  const unknown =
+    'Will be discarded: ALL writes that exist only on ' +
+    `${joinWithAnd(others.map(({ name }) => name))}. Their number is unknown.`;
   return known === null ? unknown : `${known}\n${unknown}`;
 }
 

@@ -31,51 +31,52 @@ export function renderPreview(parts: PreviewParts): string {
   const leftOut = restore.leftOut(memberPlan.members);
   const facts = linesOf([
     ['snapshot', `${id} in ${fetched.from}`],
-    ['taken', age === null ? 'it does not say when' : `${takenAt}, ${age} ago`],
-    ...(changesUpTo === null
-      ? []
-      : [['with changes', `up to ${formatSeenSpan(changesUpTo)}`] as const]),
+    ['taken', age === null ? 'unknown' : `${takenAt}, ${age} ago`],
+    ...(changesUpTo === null ? [] : [['last change', formatSeenSpan(changesUpTo)] as const]),
     ...warnings.map((warning) => ['WARNING', warning] as const),
-    ['lineage', lineage ?? 'it does not say'],
-    ['contains', `revision ${revision}, ${rows} rows, ${formatSize(sizeBytes)}`],
-    ['of members', members.length === 0 ? 'it does not say' : members.join(', ')],
-    ['etcd', `taken of ${etcdVersion ?? 'it does not say'}, restored with ${binaries.version}`],
-    ['into', config.dataDir],
-    ['there now', describeExistingData(restore.present)],
-    ...(range === null ? [] : [['left behind', formatRevisionRange(range)] as const]),
-    ['this node was', identityInWords(restore.present)],
-    ['becomes', `${name} at ${config.urls.peerAdvertise}, of a new lineage from token ${token}`],
-    ['with', describeOtherMembers(memberPlan, config.requiredSize)],
-    ...(leftOut.length === 0 ? [] : [['without', leftOutInWords(leftOut)] as const]),
+    ['lineage', lineage ?? 'unknown'],
+    ['will keep', `revision ${revision}, ${rows} rows, ${formatSize(sizeBytes)}`],
+    ['members', members.length === 0 ? 'unknown' : members.join(', ')],
+    [
+      'etcd',
+      `snapshot from ${etcdVersion ?? 'an unknown version'}, restoring with ${binaries.version}`,
+    ],
+    ['restore into', config.dataDir],
+    ['existing data', describeExistingData(restore.present)],
+    ...(range === null ? [] : [['will discard', formatRevisionRange(range)] as const]),
+    ['old identity', identityInWords(restore.present)],
+    ['new identity', `${name} at ${config.urls.peerAdvertise}, in a new lineage (token ${token})`],
+    ['other members', describeOtherMembers(memberPlan, config.requiredSize)],
+    ...(leftOut.length === 0 ? [] : [['left out', leftOutInWords(leftOut)] as const]),
   ]);
   return restore.present.data.kind === 'none' ? facts : `${facts}${expiryLines.join('\n')}\n`;
 }
 
 function describeExistingData({ data }: PresentState): string {
-  if (data.kind === 'none') return 'no data';
-  const aside = 'it is moved aside (S3)';
+  if (data.kind === 'none') return 'none';
+  const aside = 'will be moved aside (S3)';
   return data.kind === 'unreadable'
-    ? `data that cannot be read (${data.problem}): ${aside}`
-    : `data of a member: ${aside}`;
+    ? `unreadable (${data.problem}); ${aside}`
+    : `an etcd member; ${aside}`;
 }
 
 function identityInWords({ identity }: PresentState): string {
-  if (identity === null) return 'nobody yet';
+  if (identity === null) return 'none';
   const { name, memberId, lineage } = identity;
-  const member = memberId === null ? 'no member' : `member ${memberId}`;
+  const member = memberId === null ? 'not a member' : `member ${memberId}`;
   return `${name}, ${member}${lineage === null ? '' : ` of lineage ${lineage}`}`;
 }
 
 function describeOtherMembers({ members, name }: MemberPlan, requiredSize: number): string {
   const others = members.filter((member) => member.name !== name);
   if (others.length > 0) return others.map((one) => `${one.name} at ${one.peerUrl}`).join(', ');
-  if (requiredSize === 1) return 'nobody: a cluster of one';
-  return `nobody yet: ${requiredSize - 1} empty nodes may join it`;
+  if (requiredSize === 1) return 'none (single-node cluster)';
+  return `none yet; ${requiredSize - 1} more can join with no data`;
 }
 
 function leftOutInWords(members: readonly string[]): string {
-  const they = members.length === 1 ? 'it does' : 'they do';
-  const why = `${they} not serve now, but may have newer data, which you give up (S2)`;
+  const they = members.length === 1 ? 'it is' : 'they are';
+  const why = `${they} not serving now; any newer data there will be discarded (S2)`;
   return `${joinWithAnd(members)}: ${why}`;
 }
 
@@ -84,13 +85,14 @@ export function renderReceipt(receipt: ManualRestoreReceipt, path: string): stri
   const { snapshot, dataDir, movedTo, plan, node } = receipt;
   const rows = linesOf([
     ['restored', `${snapshot.id} at revision ${snapshot.revision} into ${dataDir}`],
-    ['as', `${node}, in the new lineage ${plan.id}`],
-    ['old data', movedTo ?? 'there was none'],
+    ['member', `${node}, in the new lineage ${plan.id}`],
+    ['old data', movedTo ?? 'none'],
     ['receipt', path],
   ]);
   const next =
     plan.members.length === 1
-      ? `Start it with ${howToStart}, and the flags of this node.`
-      : `Do the same on the other members, then start all with ${howToStart}, and their flags.`;
+      ? `Next: start this node with ${howToStart}, using this node's flags.`
+      : 'Next: run the same restore on the other members. Then start them all with ' +
+        `${howToStart}, each with its own flags.`;
   return `${rows}${next}\n`;
 }

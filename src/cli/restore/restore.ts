@@ -80,8 +80,9 @@ export function planOrder(found: Found, nowMs: number, { terminal }: Invocation)
   const held = mode === 'approve' ? peerDataBlocker(report) : null;
   if (held !== null) {
     throw refused(
-      `No snapshot is restored now: ${held}.`,
-      'Nothing was done. Bring that cluster back; if too few of it are left, "e2d recover" there goes on with them.',
+      `Cannot restore a snapshot now: ${held}.`,
+      'Nothing was changed. Bring that cluster back. If too few members are left, run ' +
+        '"e2d recover" on one of them.',
     );
   }
   return { order, leftBehind: discardedRangeOf(view) };

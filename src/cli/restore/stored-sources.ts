@@ -62,7 +62,7 @@ export async function storedSources(
 ): Promise<StoredSources> {
   const nothing = (problem: string) => withoutStore(problem, sought);
   const url = session.values['snapshot-backup-url'] ?? report?.snapshots?.storeUrl;
-  if (!url) return nothing('no --snapshot-backup-url is given');
+  if (!url) return nothing('--snapshot-backup-url is not set');
   const answersInTime = deadline(storeTimeoutMs, session.signal);
   const bounded = { ...session, signal: answersInTime };
   try {
@@ -72,7 +72,7 @@ export async function storedSources(
   } catch (problem) {
     session.signal.throwIfAborted();
     if (answersInTime.aborted)
-      return nothing(`it did not answer within ${storeTimeoutMs / 1000} s`);
+      return nothing(`it did not respond within ${storeTimeoutMs / 1000} s`);
     if (!(problem instanceof E2dError) || problem.exit === 2) throw problem;
     return nothing(problem.message);
   }
@@ -128,9 +128,11 @@ const asSource = { optionFor: (point: RestorePoint) => `--source ${nameOfPoint(p
 
 export function withoutStore(problem: string, { cluster }: SourceSearch): StoredSources {
   const find = (text: string) => {
-    throw new E2dError(`Snapshot "${text}" cannot be looked up: ${problem}.`, {
+    throw new E2dError(`Cannot look up snapshot "${text}": ${problem}.`, {
       code: 'E2D_SNAPSHOT_UNKNOWN',
-      remedy: 'Give the --snapshot-backup-url of the nodes, or remove what keeps it from view.',
+      remedy:
+        "Pass the nodes' --snapshot-backup-url, and check that this command can read that " +
+        'backup store.',
     });
   };
   const latest = latestLineage(cluster, []);

@@ -75,7 +75,7 @@ export async function askSurvivors(
         const inFiles = candidate.isOwn ? await readOwn() : null;
         const status = inFiles === null ? atRest : withFiles(atRest, inFiles);
         if (status !== null) return { ...candidate, status, problem: null };
-        const why = candidate.hasData ? `no answer (${textOf(problem)})` : 'it has no data';
+        const why = candidate.hasData ? `no response (${textOf(problem)})` : 'it has no data';
         return { ...candidate, status: null, problem: why };
       }
     }),

@@ -119,7 +119,7 @@ export class RestoreWatch {
     const sentence = waitingFor?.sentence ?? null;
     if (sentence === this.#wait) return [];
     this.#wait = sentence;
-    return sentence === null ? [] : [`Waits: ${sentence}.`];
+    return sentence === null ? [] : [`Waiting: ${sentence}.`];
   }
 
   /** Checks whether the node ignored the request because its state did not allow it after all. */
@@ -138,7 +138,7 @@ export class RestoreWatch {
         : { kind: 'done', lineage: cluster.lineage };
     }
     if (node.state === 'failed' || node.state === 'stopped') {
-      const sentence = `e2d has ended (${this.#fault ?? node.state})`;
+      const sentence = `e2d has exited (${this.#fault ?? node.state})`;
       return { kind: this.#hasBegun ? 'unsure' : 'failed', sentence };
     }
     const stuck = this.#stuck(report);
@@ -154,10 +154,12 @@ export class RestoreWatch {
       return { kind: 'overtaken', by: this.#rebuilders };
     }
     if (kind === 'goBack' && this.#isRestarted && !allRunAsBefore(report)) {
-      const sentence = `${node.name} runs as before, and not all other nodes say that they do`;
+      const sentence =
+        `${node.name} is running the old cluster again, but not all other nodes confirm that ` +
+        'they are';
       return { kind: 'unsure', sentence };
     }
-    return { kind: 'failed', sentence: this.#fault ?? 'the order was withdrawn' };
+    return { kind: 'failed', sentence: this.#fault ?? 'the request was cancelled' };
   }
 
   /** Ends the watch if the node has stopped working on the request, and waits for an operator. */
@@ -202,7 +204,7 @@ function hasJoined({ path }: InspectReport['node']): boolean {
   return path === 'join' || path === 'remove-dead-then-rejoin';
 }
 
-const replaced = 'Another order was given to this node, and takes the place of this one.';
+const replaced = 'This node received another restore request, which replaces this one.';
 
 function isOrder({ event }: InspectedStep): boolean {
   return event === 'operator.restore.requested';
@@ -213,5 +215,8 @@ function isRestoring(state: string): boolean {
 }
 
 function ignored({ to }: InspectedStep): Verdict {
-  return { kind: 'failed', sentence: `the node was in no state to take the order (${to})` };
+  return {
+    kind: 'failed',
+    sentence: `the node could not accept the request in its current state (${to})`,
+  };
 }

@@ -154,8 +154,11 @@ async function readable(files: readonly SnapshotKeyFile[]): Promise<readonly Sna
 }
 
 function secretEndpoint(): E2dError {
-  return new E2dError('The node does not share its S3 endpoint, because the URL holds a secret.', {
-    code: 'E2D_BAD_CONFIG',
-    remedy: "Pass --s3-endpoint to this command, or pass the node's file with --config.",
-  });
+  return new E2dError(
+    'The node does not share its S3 endpoint, because the URL contains a secret.',
+    {
+      code: 'E2D_BAD_CONFIG',
+      remedy: "Pass --s3-endpoint to this command, or pass the node's file with --config.",
+    },
+  );
 }

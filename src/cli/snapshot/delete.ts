@@ -14,7 +14,9 @@ import { inStore, printWarnings } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   if (invocation.args.includes('latest')) {
-    const problems = ['"latest" may be another one by now; name what is to be removed by its ID.'];
+    const problems = [
+      'Cannot delete "latest", because it can change at any time. Pass a snapshot ID.',
+    ];
     throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
   }
   return inStore(invocation, async ({ snapshots: { catalogue }, signal }) => {
@@ -28,7 +30,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const { place } = catalogue.store.objects;
     if (!isOn('yes', invocation)) {
       const lines = wanted.map(({ id, storedBytes }) => `  ${id}  ${formatSize(storedBytes)}\n`);
-      terminal.err(`To be removed from ${place}, for good:\n${lines.join('')}`);
+      terminal.err(`Will be permanently removed from ${place}:\n${lines.join('')}`);
       const command = commandLineWith('--yes', invocation);
       await confirm({
         sentence: 'This cannot be undone.',

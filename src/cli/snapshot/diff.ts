@@ -47,7 +47,7 @@ export async function run(invocation: Invocation): Promise<number> {
       return 0;
     }
     if (rows.length === 0) {
-      terminal.err(`No key differs between revisions ${from.revision} and ${to.revision}.\n`);
+      terminal.err(`No keys differ between revisions ${from.revision} and ${to.revision}.\n`);
     }
     for (const { key, ...fate } of rows) {
       terminal.out(`${signOf(fate)} ${harmless(key.toString())}\n`);

@@ -36,7 +36,9 @@ export async function run(invocation: Invocation): Promise<number> {
     if (output !== undefined) {
       const path = resolve(session.environment.cwd, output);
       await writeValue(path, value);
-      terminal.err(`The value of ${harmless(name)} is in ${path} (${formatSize(value.length)}).\n`);
+      terminal.err(
+        `Wrote the value of ${harmless(name)} to ${path} (${formatSize(value.length)}).\n`,
+      );
     } else if (!isOn('put', invocation)) terminal.out(`${textIn(name, value)}\n`);
     if (isOn('put', invocation)) await putBack(name, value, { ...session, invocation });
     return 0;
@@ -82,12 +84,16 @@ async function lastValue(key: Buffer, past: Asking): Promise<Buffer | null> {
     }
     const { invocation } = past;
     if (gap !== undefined) {
-      const doubt = `The key may have had a later value: the changes of ${revisions(gap.from, gap.to)} are not stored.`;
-      const remedy = 'Choose the point yourself with --at.';
+      const doubt =
+        'The key may have had a later value: the change log lacks ' +
+        `${revisions(gap.from, gap.to)}.`;
+      const remedy = 'Choose a point in time with --at.';
       if (isOn('put', invocation)) throw new E2dError(doubt, { code: 'E2D_CHAIN_BROKEN', remedy });
       printWarnings([doubt], invocation);
     }
-    const note = `This value is from lineage ${history.lineage}, before the cluster was restored or rolled back.\n`;
+    const note =
+      `This value is from lineage ${history.lineage}, before the cluster was restored or ` +
+      'rolled back.\n';
     if (place > 0) invocation.terminal.err(note);
     return value;
   }
@@ -109,9 +115,9 @@ async function lastDeletionOf(key: Buffer, history: History, past: Past) {
 /** Never overwrites an existing file. */
 async function writeValue(path: string, value: Buffer): Promise<void> {
   await writeFile(path, value, { mode: 0o600, flag: 'wx' }).catch((cause: unknown) => {
-    throw new E2dError(`The file ${path} cannot be written: ${textOf(cause)}.`, {
+    throw new E2dError(`Cannot write ${path}: ${textOf(cause)}.`, {
       code: 'E2D_OUTPUT_FILE',
-      remedy: 'Name a file that is not there yet, in a folder that is.',
+      remedy: 'Use a new file name in an existing directory.',
       cause,
     });
   });
@@ -119,9 +125,9 @@ async function writeValue(path: string, value: Buffer): Promise<void> {
 
 function textIn(name: string, value: Buffer): string {
   if (isUtf8(value)) return value.toString();
-  throw new E2dError(`The value of ${harmless(name)} is no text, and is not printed.`, {
+  throw new E2dError(`The value of ${harmless(name)} is binary and cannot be printed.`, {
     code: 'E2D_OUTPUT_FILE',
-    remedy: 'Have it written with --output FILE, or put back with --put.',
+    remedy: 'Save it with --output FILE, or write it to the cluster with --put.',
   });
 }
 
@@ -137,19 +143,23 @@ async function putBack(name: string, value: Buffer, { invocation, ...session }: 
     ),
   );
   if (!succeeded) {
-    throw new E2dError(`The key ${harmless(name)} exists in the cluster, so nothing was written.`, {
-      code: 'E2D_KEY_EXISTS',
-      remedy: 'Delete it first, or write the value of --output FILE with etcdctl.',
-    });
+    throw new E2dError(
+      `The key ${harmless(name)} already exists in the cluster, so nothing was written.`,
+      {
+        code: 'E2D_KEY_EXISTS',
+        remedy:
+          'Delete the key first, or save the value with --output FILE and write it with etcdctl.',
+      },
+    );
   }
-  invocation.terminal.err(`The key ${harmless(name)} is back, at revision ${revision}.\n`);
+  invocation.terminal.err(`Restored the key ${harmless(name)} at revision ${revision}.\n`);
 }
 
 function noKey(name: string, at: Moment | null): E2dError {
   const when =
-    at === null ? 'in the newest snapshot, or in any change that is stored' : 'at that moment';
-  return new E2dError(`There was no key ${harmless(name)} ${when}.`, {
+    at === null ? 'in the newest snapshot or in the change log' : 'at that point in time';
+  return new E2dError(`The key ${harmless(name)} was not found ${when}.`, {
     code: 'E2D_KEY_UNKNOWN',
-    remedy: 'Name a moment at which it was there with --at; "e2d snapshot log" shows its changes.',
+    remedy: 'Run "e2d snapshot log" to see when it existed, and pass that point in time with --at.',
   });
 }

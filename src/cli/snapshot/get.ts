@@ -27,7 +27,7 @@ import { inStore, printWarnings, type StoreSession } from './session.ts';
 export async function run(invocation: Invocation): Promise<number> {
   const output = ownFlag('output', invocation) as string | undefined;
   if (output === undefined) {
-    throw usageError('--output FILE is needed: where the snapshot is to be written.', invocation);
+    throw usageError('--output FILE is required.', invocation);
   }
   return inStore(invocation, async (session) => {
     const { terminal } = invocation;
@@ -53,8 +53,8 @@ export async function run(invocation: Invocation): Promise<number> {
       return 0;
     }
     terminal.out(
-      `Snapshot ${id} is in ${path}\n` +
-        `  ${formatSize(written.sizeBytes)}, SHA-256 ${written.sha256}\n` +
+      `Saved snapshot ${id} to ${path}\n  ${formatSize(written.sizeBytes)}, SHA-256 ` +
+        `${written.sha256}\n` +
         nextStep(path, written),
     );
     return 0;
@@ -97,7 +97,7 @@ async function getStored({
   const name = invocation.argument ?? '';
   if (momentOf(invocation) !== null || parseRestorePointName(name).revision !== null) {
     throw usageError(
-      '--as-stored fetches a snapshot alone, so it takes no time or revision.',
+      '--as-stored downloads only a snapshot, and cannot be used with a time or revision.',
       invocation,
     );
   }
@@ -117,7 +117,7 @@ async function getPlanned({
 }: Getting): Promise<Written> {
   const { terminal, argument } = invocation;
   if (argument === undefined && momentOf(invocation) === null) {
-    throw usageError('Give a snapshot ID, "latest", --to-time or --to-revision.', invocation);
+    throw usageError('Pass a snapshot ID, "latest", --to-time or --to-revision.', invocation);
   }
   const query = { request: requestOf(invocation, backup), seeker: seekerFor(lineage, backup) };
   return followPlan(backup, query, async (plan) => {
@@ -140,7 +140,7 @@ async function getPlanned({
     const workDir = await mkdtemp(join(dirname(request.to), '.e2d-moment-')).catch((cause) => {
       throw new E2dError(`Cannot write ${request.to}: ${textOf(cause)}.`, {
         code: 'E2D_OUTPUT_FILE',
-        remedy: 'Name a file in a directory that exists and is writable.',
+        remedy: 'Use a file in an existing, writable directory.',
         cause,
       });
     });

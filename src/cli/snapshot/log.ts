@@ -31,7 +31,7 @@ export async function run(invocation: Invocation): Promise<number> {
       if (step.kind === 'gap') {
         const { from, to } = step;
         invocation.terminal.err(
-          `Warning: what revisions ${from} to ${to} changed cannot be told: changes are missing in the store.\n`,
+          `Warning: revisions ${from} to ${to} are missing from the change log.\n`,
         );
         continue;
       }
@@ -43,8 +43,9 @@ export async function run(invocation: Invocation): Promise<number> {
       isEmpty &&= events.length === 0;
     }
     if (isEmpty) {
-      const when = timeMs === null ? 'the newest snapshot; --since looks further back' : 'then';
-      invocation.terminal.err(`The store has no such changes since ${when}.\n`);
+      const when =
+        timeMs === null ? 'the newest snapshot. Use --since to look further back' : 'that time';
+      invocation.terminal.err(`No matching changes since ${when}.\n`);
     }
     return 0;
   });
@@ -58,7 +59,8 @@ async function* stepsSince(since: Moment, past: Past, { terminal }: Invocation) 
   const place = placeOf(since, past.lived);
   if (place < 0) {
     terminal.err(
-      `Warning: the store begins at ${earliest.takenAt}, with revision ${earliest.revision}: it is told from there on.\n`,
+      `Warning: the backups start at ${earliest.takenAt} (revision ${earliest.revision}). ` +
+        'Earlier changes are not available.\n',
     );
   }
   for (const history of past.lived.slice(0, place < 0 ? undefined : place + 1).reverse()) {
@@ -81,8 +83,11 @@ function asLines({ revision, seen, events }: StoredRevision): string {
 /** Writes from before a lineage's first snapshot exist only in that snapshot, not in the log. */
 function returnAsLine({ record }: E2dEntry): string {
   const { takenAt, parent, lineage, revision } = record;
-  const to = parent === null ? '' : `, to revision ${parent.revision}`;
-  return `${takenAt}  went back here${to}: lineage ${lineage} is told from revision ${revision} on\n`;
+  const to = parent === null ? '' : ` to revision ${parent.revision}`;
+  return (
+    `${takenAt}  restored or rolled back${to}; the log continues from revision ${revision} of ` +
+    `lineage ${lineage}\n`
+  );
 }
 
 function returnAsJson({ record: { parent, lineage, revision } }: E2dEntry): string {

@@ -30,11 +30,11 @@ export function momentOf(invocation: Invocation): Moment | null {
   const revision = ownFlag('to-revision', invocation) as number | undefined;
   const timeMs = timeOf('to-time', invocation);
   if (revision !== undefined && timeMs !== null) {
-    const problems = ['Give --to-revision or --to-time, not both.'];
+    const problems = ['Pass --to-revision or --to-time, not both.'];
     throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
   }
   if (timeMs !== null && timeMs > systemClock.wallTime().getTime() + clockSlackMs) {
-    const problems = [`--to-time ${new Date(timeMs).toISOString()} has not come yet.`];
+    const problems = [`--to-time ${new Date(timeMs).toISOString()} is in the future.`];
     throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
   }
   if (revision !== undefined) return { kind: 'revision', revision };

@@ -11,6 +11,14 @@ import { formatAge, formatSize } from '../output/amounts.ts';
 
 type Told = Pick<StatusReport, 'quorum' | 'snapshots'>;
 
+const stateNames: Readonly<Record<Exclude<SnapshotReport['state'], 'idle'>, string>> = {
+  resting: 'idle',
+  taking: 'taking a snapshot',
+  taken: 'checking retention',
+  thinning: 'pruning',
+  failing: 'failing',
+};
+
 /** The backup and snapshot lines of `e2d status`. */
 export function snapshotLines(report: Told): string[] {
   const [first, ...others] = snapshotSentences(report);
@@ -42,7 +50,9 @@ function healthInWords(health: BackupHealthReport): string {
   const reach =
     revision === null ? 'nothing is restorable' : `restorable up to revision ${revision}`;
   const verdict = behindMs > limitMs ? 'UNHEALTHY, ' : '';
-  return `${verdict}${formatAge(behindMs)} behind (${reach}, limit ${formatAge(limitMs)}${checked})`;
+  return (
+    `${verdict}${formatAge(behindMs)} behind (${reach}, limit ` + `${formatAge(limitMs)}${checked})`
+  );
 }
 
 /**
@@ -53,19 +63,22 @@ export function snapshotSentences({ quorum, snapshots }: Told): readonly string[
   const { state, last, failures, fault, proof, provenAgeMs, retention } = snapshots;
   if (state === 'idle') {
     const isLost = quorum.state === 'lost' && quorum.witnesses.length === 0;
-    const taking = isLost ? 'none are taken without quorum' : 'are taken by the node that leads';
+    const taking = isLost ? 'paused until quorum returns' : 'taken by the leader';
     return [
       [taking, ...newestInWords(snapshots)].join('; '),
       ...describeNewestVerified(provenAgeMs),
     ];
   }
   return [
-    `${state}; ${last === null ? 'none was taken by this node yet' : lastInWords(last)}`,
-    ...(failures === 0 ? [] : [`failed ${failures} in a row: ${withoutStop(fault ?? 'unknown')}`]),
+    `${stateNames[state]}; ` +
+      `${last === null ? 'this node has not taken a snapshot yet' : lastInWords(last)}`,
+    ...(failures === 0
+      ? []
+      : [`consecutive failures: ${failures} (${withoutStop(fault ?? 'unknown')})`]),
     ...(proof === null
       ? describeNewestVerified(provenAgeMs ?? null)
       : [
-          proofInWords(proof, snapshots),
+          describeRestoreTest(proof, snapshots),
           ...(proof.outcome === 'proven' ? [] : describeNewestVerified(provenAgeMs)),
         ]),
     ...(retention === null ? [] : [retentionInWords(retention)]),
@@ -91,9 +104,10 @@ function newestInWords(snapshots: SnapshotReport): readonly string[] {
   const { newestAgeMs, storedRevision, storeReadMs = 0 } = snapshots;
   if (newestAgeMs === undefined) return [];
   const isOld = storeReadMs >= readAgainMs;
-  const read = isOld ? `, as the store was ${formatAge(storeReadMs)} ago` : '';
-  if (newestAgeMs === null) return [`the store has none yet${read}`];
-  const changes = storedRevision === undefined ? '' : `, and changes up to ${storedRevision}`;
+  const read = isOld ? ` (backup store checked ${formatAge(storeReadMs)} ago)` : '';
+  if (newestAgeMs === null) return [`none in the backup store yet${read}`];
+  const changes =
+    storedRevision === undefined ? '' : `, with changes up to revision ${storedRevision}`;
   // A newer snapshot may have been taken since the backup store was read.
   const age = `${isOld ? '' : 'at most '}${formatAge(newestAgeMs)}`;
   return [`the newest was taken ${age} ago${changes}${read}`];
@@ -102,33 +116,36 @@ function newestInWords(snapshots: SnapshotReport): readonly string[] {
 function describeNewestVerified(ageMs: number | null | undefined): readonly string[] {
   if (ageMs === undefined) return [];
   return ageMs === null
-    ? ['none is known to be proven yet']
-    : [`the newest proven one was taken ${formatAge(ageMs)} ago`];
+    ? ['no snapshot is known to have passed a restore test yet']
+    : [`the newest restore-tested snapshot was taken ${formatAge(ageMs)} ago`];
 }
 
 function lastInWords({ id, revision, storedBytes, ageMs }: LastSnapshotReport): string {
   const facts = `revision ${revision}, ${formatSize(storedBytes)}, ${formatAge(ageMs)} ago`;
-  return `the last is ${id} (${facts})`;
+  return `last snapshot: ${id} (${facts})`;
 }
 
-function proofInWords(
+function describeRestoreTest(
   { snapshotId, outcome, sentence, ageMs, rtoSeconds }: RestoreTestReport,
   { proofOverdue }: SnapshotReport,
 ): string {
-  const came = {
-    proven: 'was proven',
-    inconclusive: 'was restored, and not proven,',
-    failed: 'FAILED its proof',
+  const result = {
+    proven: 'passed',
+    inconclusive: 'was inconclusive',
+    failed: 'FAILED',
   }[outcome];
   const rto = rtoSeconds === null ? '' : `; a restore takes ${rtoSeconds.toFixed(1)} s`;
-  const overdue = proofOverdue ? '; the next proof is overdue' : '';
-  return `${snapshotId} ${came} ${formatAge(ageMs)} ago: ${withoutStop(sentence)}${rto}${overdue}`;
+  const overdue = proofOverdue ? '; the next restore test is overdue' : '';
+  return (
+    `restore test of ${snapshotId} ${result} ${formatAge(ageMs)} ago: ` +
+    `${withoutStop(sentence)}${rto}${overdue}`
+  );
 }
 
 function retentionInWords({ kept, removed, refusal, ageMs }: RetentionReport): string {
   return refusal === null
-    ? `retention kept ${kept} and removed ${removed}, ${formatAge(ageMs)} ago`
-    : `retention refused to remove any, ${formatAge(ageMs)} ago: ${withoutStop(refusal)}`;
+    ? `last pruned ${formatAge(ageMs)} ago: ${kept} kept, ${removed} removed`
+    : `pruning was refused ${formatAge(ageMs)} ago: ${withoutStop(refusal)}`;
 }
 
 function withoutStop(sentence: string): string {

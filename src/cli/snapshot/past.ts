@@ -54,7 +54,7 @@ export async function withBackupHistory(
     const seeker = seekerFor(lineage, backup);
     const lived = historiesOf(entries, seeker);
     if ('kind' in lived) {
-      const remedy = 'Name the lineage, or one of its snapshots, with --lineage.';
+      const remedy = 'Pass the lineage, or one of its snapshot IDs, with --lineage.';
       throw new E2dError(lived.message, { code: 'E2D_SNAPSHOT_UNKNOWN', remedy });
     }
     return work({ ...session, backup, seeker, lived });

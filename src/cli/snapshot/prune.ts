@@ -45,10 +45,13 @@ async function selectedLineage(invocation: Invocation, session: Session): Promis
   return withOwnEtcd(invocation, session, async (etcd) => {
     const record = await readClusterRecord(etcd, { signal: session.signal });
     if (record !== null) return record.lineage;
-    throw new E2dError(`The cluster at ${etcd.url} has no record of e2d that tells its lineage.`, {
-      code: 'E2D_NO_LINEAGE',
-      remedy: 'Name one with --lineage: "e2d snapshot list" shows those in the store.',
-    });
+    throw new E2dError(
+      `The lineage of the cluster at ${etcd.url} is unknown, because it has no e2d cluster record.`,
+      {
+        code: 'E2D_NO_LINEAGE',
+        remedy: 'Pass --lineage. Run "e2d snapshot list" to see the lineages in the backup store.',
+      },
+    );
   });
 }
 
@@ -64,7 +67,7 @@ function render(
   { plan, removed, failed, locked }: PruneReport,
   { place, lineage, dryRun, forced }: Pruned,
 ) {
-  const gone = dryRun ? 'would go' : 'gone';
+  const gone = dryRun ? 'would remove' : 'removed';
   const failures = new Set(failed.map(({ id }) => id));
   const kept = new Set(locked.map(({ id }) => id));
   const planned = new Set(plan.verdicts.map(({ id }) => id));
@@ -72,19 +75,20 @@ function render(
   const rows = [
     ...plan.verdicts.map(({ id, keep, reason }) => {
       if (failures.has(id)) return [id, 'FAILED', 'see below'];
-      if (kept.has(id)) return [id, 'stays', 'The service keeps it until its lock ends.'];
-      return [id, keep ? 'stays' : gone, reason];
+      if (kept.has(id))
+        return [id, 'kept', 'Locked by the storage service until the lock expires.'];
+      return [id, keep ? 'kept' : gone, reason];
     }),
     ...uploads.map(({ id, reason }) => [id, gone, reason]),
   ];
   const counted = `${removed.length} ${dryRun ? 'would be removed' : 'removed'}`;
   const lines = [
     ...(rows.length === 0
-      ? [`${place} holds no snapshot of lineage ${lineage}.`]
-      : table(['ID', 'VERDICT', 'WHY'], rows, ['WHY'])),
-    ...failed.map(({ id, reason }) => `${id} could not be removed: ${reason}`),
-    ...(plan.refusal === null ? [] : ['', `${plan.refusal} If that is meant: ${forced}`]),
-    ...(rows.length === 0 ? [] : ['', `Of lineage ${lineage} in ${place}: ${counted}.`]),
+      ? [`${place} has no snapshots of lineage ${lineage}.`]
+      : table(['ID', 'RESULT', 'REASON'], rows, ['REASON'])),
+    ...failed.map(({ id, reason }) => `Cannot remove ${id}: ${reason}`),
+    ...(plan.refusal === null ? [] : ['', `${plan.refusal} To prune anyway, run: ${forced}`]),
+    ...(rows.length === 0 ? [] : ['', `Lineage ${lineage} in ${place}: ${counted}.`]),
   ];
   return `${lines.join('\n')}\n`;
 }

@@ -14,7 +14,7 @@ const header = [
   'SIZE',
   'LINEAGE',
   'ETCD',
-  'PROVEN',
+  'TESTED',
   'ENCRYPTED',
   'TRIGGER',
 ];
@@ -32,7 +32,7 @@ export function renderSnapshots(
       ? [
           unknown.length > 0
             ? `No snapshot in ${place} can be read.`
-            : `There is no snapshot in ${place}.`,
+            : `There are no snapshots in ${place}.`,
         ]
       : table(
           header,
@@ -52,19 +52,19 @@ function row(entry: SnapshotEntry, nowMs: number): readonly string[] {
   const size = formatSize(storedBytes);
   if (entry.kind === 'e2d') {
     const { revision, lineage, etcdVersion, encryptionKeyId, trigger } = entry.record;
-    const proven = proofInWords(entry.proof, nowMs);
+    const proven = describeRestoreTest(entry.proof, nowMs);
     const encrypted = encryptionKeyId === null ? 'no' : 'yes';
     return [...common, `${revision}`, size, lineage, etcdVersion, proven, encrypted, trigger];
   }
   const etcd = entry.kind === 'etcd-manager' ? entry.etcdVersion : '?';
-  const origin = entry.kind === 'etcd-manager' ? 'etcd-manager' : 'first e2d';
+  const origin = entry.kind === 'etcd-manager' ? 'etcd-manager' : 'original e2d';
   return [...common, '?', size, '?', etcd, '-', '?', `(${origin})`];
 }
 
-function proofInWords(proof: RestoreTestRecord | null, nowMs: number): string {
+function describeRestoreTest(proof: RestoreTestRecord | null, nowMs: number): string {
   if (proof === null) return '-';
   const age = `${formatAge(nowMs - Date.parse(proof.provenAt))} ago`;
-  return { proven: age, inconclusive: `not compared ${age}`, failed: `FAILED ${age}` }[
+  return { proven: age, inconclusive: `inconclusive ${age}`, failed: `FAILED ${age}` }[
     reportedTestOutcome(proof)
   ];
 }

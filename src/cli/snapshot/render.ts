@@ -15,6 +15,12 @@ export interface SnapshotView {
   readonly changes?: string | null;
 }
 
+export const testOutcomeNames = {
+  proven: 'passed',
+  inconclusive: 'inconclusive',
+  failed: 'FAILED',
+};
+
 export type Row = readonly [name: string, value: string];
 
 /** Renders everything known about one snapshot, one fact per line. */
@@ -23,16 +29,21 @@ export function renderSnapshot(entry: SnapshotEntry, view: SnapshotView): string
   const age = formatAge(view.nowMs - Date.parse(takenAt));
   const rows: Row[] = [
     ['id', id],
-    ['store', view.place],
+    ['backup store', view.place],
     [
       'taken',
-      `${takenAt}, ${age} ago${entry.kind === 'e2d' ? `, by ${byWhom(entry.record)}` : ''}`,
+      `${takenAt}, ${age} ago${entry.kind === 'e2d' ? `, ${describeTrigger(entry.record)}` : ''}`,
     ],
     ...(entry.kind === 'e2d' ? ownRows(entry.record) : foreignRows(entry)),
-    ['in the store', `${storedBytes} bytes now`],
+    ['current size', `${storedBytes} bytes`],
     ...(view.changes ? [['changes', view.changes] as const] : []),
-    ['proof', entry.kind === 'e2d' ? proofInWords(entry.proof, view.nowMs) : 'none is kept of it'],
-    ['restored?', view.chances.sentence],
+    [
+      'restore test',
+      entry.kind === 'e2d'
+        ? describeRestoreTest(entry.proof, view.nowMs)
+        : 'not recorded for this kind of snapshot',
+    ],
+    ['auto-restore', view.chances.sentence],
   ];
   return linesOf(rows);
 }
@@ -44,13 +55,13 @@ export function linesOf(rows: readonly Row[]): string {
 }
 
 const triggers: Readonly<Record<SnapshotRecord['trigger'], string>> = {
-  interval: 'the clock',
-  request: 'request',
-  'before-change': 'caution before a change',
-  'after-restore': 'the restore before it',
+  interval: 'on schedule',
+  request: 'on request',
+  'before-change': 'before a cluster change',
+  'after-restore': 'after a restore',
 };
 
-function byWhom({ trigger, e2dVersion }: SnapshotRecord): string {
+function describeTrigger({ trigger, e2dVersion }: SnapshotRecord): string {
   return `${triggers[trigger]} (e2d ${e2dVersion})`;
 }
 
@@ -63,7 +74,7 @@ function ownRows(record: SnapshotRecord): Row[] {
     ['parent', parentInWords(parent)],
     ['revision', `${revision} (raft term ${raftTerm}, index ${raftIndex})`],
     ['etcd', etcdVersion],
-    ['cluster', `of ${requiredSize}`],
+    ['cluster', `desired size ${requiredSize}`],
     ...members.map(
       ({ name, id, peerUrls, learner }, index): Row => [
         index === 0 ? 'members' : '',
@@ -72,7 +83,10 @@ function ownRows(record: SnapshotRecord): Row[] {
     ),
     ['content', `${content.sizeBytes} bytes (${formatSize(content.sizeBytes)})`],
     ['', `SHA-256 ${content.sha256}`],
-    ['stored', `${stored.sizeBytes} bytes, ${compression === 'gzip' ? 'gzip' : 'plain'}, ${key}`],
+    [
+      'stored',
+      `${stored.sizeBytes} bytes, ${compression === 'gzip' ? 'gzip' : 'uncompressed'}, ${key}`,
+    ],
     ['', `SHA-256 ${stored.sha256}`],
     ['hash of keys', hashInWords(hashKv)],
   ];
@@ -85,24 +99,27 @@ function parentInWords(parent: SnapshotRecord['parent']): string {
 }
 
 function hashInWords(hash: SnapshotRecord['hashKv']): string {
-  if (hash === null) return 'none was recorded';
+  if (hash === null) return 'not recorded';
   return `${hash.hash} at revision ${hash.revision}, compacted to ${hash.compactRevision}`;
 }
 
 function foreignRows(entry: Exclude<SnapshotEntry, { kind: 'e2d' }>): Row[] {
   return entry.kind === 'etcd-manager'
     ? [
-        ['origin', 'an etcd-manager: its lineage, revision and hash are not known beforehand'],
+        ['origin', 'etcd-manager; lineage, revision and hash are not recorded'],
         ['etcd', entry.etcdVersion],
       ]
-    : [['origin', 'the first e2d: its one object, which is read and never written']];
+    : [['origin', "the original e2d's single snapshot file, which e2d only reads"]];
 }
 
-function proofInWords(proof: RestoreTestRecord | null, nowMs: number): string {
-  if (proof === null) return 'none yet; it was read back when it was taken';
+function describeRestoreTest(proof: RestoreTestRecord | null, nowMs: number): string {
+  if (proof === null) return 'none yet; the upload was verified';
   const { etcdVersion } = proof;
   const { outcome, provenAt, sentence, rtoMs } = reportedRestoreTest('', proof);
   const took = rtoMs === null ? '' : ` in ${(rtoMs / 1000).toFixed(1)} s`;
   const age = formatAge(nowMs - Date.parse(provenAt));
-  return `${outcome} ${age} ago (${provenAt}) with etcd ${etcdVersion}${took}: ${sentence}`;
+  return (
+    `${testOutcomeNames[outcome]} ${age} ago (${provenAt}) with etcd ${etcdVersion}${took}: ` +
+    `${sentence}`
+  );
 }

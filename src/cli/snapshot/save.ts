@@ -51,9 +51,9 @@ function wantedOf(invocation: Invocation): Wanted {
   const output = ownFlag('output', invocation) as string | undefined;
   const maxBackups = ownFlag('max-backups', invocation) as number | undefined;
   const problems = [
-    to !== undefined && output !== undefined ? ['Give one of --to and --output, not both.'] : [],
+    to !== undefined && output !== undefined ? ['Pass --to or --output, not both.'] : [],
     maxBackups !== undefined && output === undefined
-      ? ['--max-backups needs --output FOLDER.']
+      ? ['--max-backups requires --output DIRECTORY.']
       : [],
   ].flat();
   if (problems.length === 0) return { to, output, maxBackups };
@@ -100,10 +100,10 @@ async function saveIntoStore(
       return 0;
     }
     const { content, stored, revision, lineage } = record;
-    const sizes = `${formatSize(content.sizeBytes)}, ${formatSize(stored.sizeBytes)} as stored`;
+    const sizes = `${formatSize(content.sizeBytes)} (${formatSize(stored.sizeBytes)} stored)`;
     terminal.out(
-      `Snapshot ${record.id} is in ${place}\n` +
-        `  revision ${revision} of lineage ${lineage}, ${sizes}, in ${seconds(tookMs)}\n`,
+      `Saved snapshot ${record.id} to ${place}\n  revision ${revision} of lineage ${lineage}, ` +
+        `${sizes}, in ${seconds(tookMs)}\n`,
     );
     return 0;
   });
@@ -113,12 +113,13 @@ async function saveIntoStore(
 function refuseUnencryptedSnapshot(newest: E2dEntry | null, key: SnapshotKey | null): void {
   if (key !== null || !newest?.record.encryptionKeyId) return;
   throw new E2dError(
-    `The snapshots of this cluster are encrypted, such as ${newest.id}, and this one would not be.`,
+    "Refusing to store an unencrypted snapshot: this cluster's snapshots, such as " +
+      `${newest.id}, are encrypted.`,
     {
       code: 'E2D_SNAPSHOT_KEY',
       remedy:
-        'Give the options of its nodes: --snapshot-encryption-key-file, or --ca-key with ' +
-        '--snapshot-encryption. To have one in the clear on purpose, save it as a file with --output.',
+        'Pass the same options as the nodes: --snapshot-encryption-key-file, or --ca-key with ' +
+        '--snapshot-encryption. For an unencrypted snapshot, save it to a file with --output.',
     },
   );
 }
@@ -180,8 +181,8 @@ export async function saveIntoFile(
   } else {
     const { revision, sizeBytes } = saved;
     terminal.out(
-      `The snapshot is in ${path}\n` +
-        `  revision ${revision}, ${formatSize(sizeBytes)}, in ${seconds(tookMs)}\n`,
+      `Saved the snapshot to ${path}\n  revision ${revision}, ${formatSize(sizeBytes)}, in ` +
+        `${seconds(tookMs)}\n`,
     );
   }
   return 0;
@@ -190,7 +191,7 @@ export async function saveIntoFile(
 const phases: Readonly<Record<SaveProgress['phase'], string>> = {
   hashing: 'Hashing the keys',
   streaming: 'Saving',
-  checking: 'Reading back',
+  checking: 'Verifying',
 };
 
 function described({ phase, doneBytes, totalBytes }: SaveProgress) {
@@ -203,17 +204,22 @@ function seconds(durationMs: number): string {
 
 function noLineage({ url }: EtcdEndpoint): E2dError {
   return new E2dError(
-    `The cluster at ${url} has no record of e2d, so its snapshot would belong to no lineage (S6).`,
+    `Cannot store a snapshot: the cluster at ${url} has no e2d cluster record, and so no ` +
+      'lineage (S6).',
     {
       code: 'E2D_NO_LINEAGE',
-      remedy: 'Save it as a file with --output; the first "e2d run" beside it makes the record.',
+      remedy:
+        'Save it to a file with --output. The record is created when "e2d run" first manages ' +
+        'this cluster.',
     },
   );
 }
 
 function noFolder(path: string): E2dError {
-  return new E2dError(`The folder ${path} is to take the snapshot, and there is none.`, {
+  return new E2dError(`Cannot save the snapshot: ${path} is not an existing directory.`, {
     code: 'E2D_OUTPUT_FILE',
-    remedy: 'Make it first; or name a file, without a slash at its end and without --max-backups.',
+    remedy:
+      'Create the directory, or pass a file name without a trailing slash and without ' +
+      '--max-backups.',
   });
 }

@@ -52,7 +52,7 @@ async function changesInWords(entry: SnapshotEntry, backup: BackupReader): Promi
   const { segments, end, last, storedBytes } = await backup.logOf(entry);
   if (storedBytes === 0) return null;
   const seenMs = segments.at(-1)?.seenMs ?? Date.parse(entry.takenAt);
-  const reach = `any moment up to revision ${end.revision}, ${utcSeconds(seenMs)}`;
+  const reach = `restorable to any point up to revision ${end.revision}, ${utcSeconds(seenMs)}`;
   const gap = last > end.revision ? `; then a GAP, with more changes up to revision ${last}` : '';
   return `${reach} (${formatSize(storedBytes)})${gap}`;
 }
@@ -90,16 +90,18 @@ function chancesWith(id: string, latest: RestorePlan | Refusal, ranked: Candidat
 export function chancesOf(id: string, { ambiguous, candidates, reasons, passedOver }: Ranked) {
   const place = candidates.findIndex((entry) => entry.id === id);
   if (ambiguous !== null) {
-    const sentence = `No: the store holds lineages ${ambiguous.join(', ')}, and an operator has to say which.`;
+    const sentence =
+      `No. The backup store has lineages ${ambiguous.join(', ')}, and an ` +
+      'operator must choose one.';
     return { chosen: false, sentence };
   }
   if (place < 0) {
-    const why = passedOver.find((one) => one.id === id)?.sentence ?? 'Nothing is known of it.';
+    const why = passedOver.find((one) => one.id === id)?.sentence ?? 'The reason is unknown.';
     return { chosen: false, sentence: `No. ${why}` };
   }
   const why = reasons.get(id) ?? '';
-  if (place === 0) return { chosen: true, sentence: `Yes, before all others. ${why}` };
+  if (place === 0) return { chosen: true, sentence: `Yes, this is the first choice. ${why}` };
   const better = candidates[place - 1]?.id;
-  const before = place === 1 ? better : `${place} others, the last ${better}`;
-  return { chosen: false, sentence: `Only after ${before}. ${why}` };
+  const before = place === 1 ? better : `${place} others (the last is ${better})`;
+  return { chosen: false, sentence: `Only as a fallback, after ${before}. ${why}` };
 }

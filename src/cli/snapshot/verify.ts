@@ -34,7 +34,7 @@ type Check = (entry: SnapshotEntry, onProgress: (storedBytes: number) => void) =
 export async function run(invocation: Invocation): Promise<number> {
   const all = isOn('all', invocation);
   if (all && invocation.argument !== undefined) {
-    const problems = ['Give an ID or --all, not both.'];
+    const problems = ['Pass a snapshot ID or --all, not both.'];
     throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
   }
   return inStore(invocation, async (session) => {
@@ -110,8 +110,8 @@ async function withComparison(
       await verifyStored(entry, snapshots, { signal, onProgress });
       const sentence =
         kind === 'e2d'
-          ? 'It has the size and the SHA-256 that it was taken with; --restore checks changes after it, too.'
-          : 'It can be read; nothing is known to compare it with, but for --restore.';
+          ? 'Size and SHA-256 match. Use --restore to test its change log too.'
+          : 'Readable, but it has no recorded checksum. Use --restore to test it.';
       return { id, sound: true, sentence, rtoMs: null };
     } catch (problem) {
       if (!(problem instanceof E2dError) || problem.code !== 'E2D_SNAPSHOT_CORRUPT') throw problem;
@@ -149,7 +149,7 @@ async function withRestoreTests(
       } catch (problem) {
         // Continue, because the other snapshots can still be tested.
         if (!(problem instanceof E2dError) || problem.code !== 'E2D_SNAPSHOT_NEWER') throw problem;
-        const sentence = `Not proven: ${problem.message}`;
+        const sentence = `Not restore-tested: ${problem.message}`;
         return { id: entry.id, sound: null, sentence, rtoMs: null };
       } finally {
         await rm(workDir, { recursive: true, force: true });
