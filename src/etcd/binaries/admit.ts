@@ -33,9 +33,9 @@ async function makeWorkDir(cacheDir: string): Promise<string> {
     await sweepAbandoned(cacheDir);
     return await mkdtemp(join(cacheDir, workPrefix));
   } catch (cause) {
-    throw new E2dError(`The etcd cache ${cacheDir} cannot be written: ${textOf(cause)}.`, {
+    throw new E2dError(`Cannot write to the etcd cache ${cacheDir}: ${textOf(cause)}.`, {
       code: 'E2D_ETCD_CACHE',
-      remedy: 'Name a folder that can be written with --etcd-cache-dir.',
+      remedy: 'Set --etcd-cache-dir to a writable directory.',
       cause,
     });
   }
@@ -88,18 +88,19 @@ export async function admitToCache(admission: Admission): Promise<EtcdBinaries> 
   await moveInto(dir, { cacheDir, version });
   await syncFile(cacheDir);
   const admitted = await readCached(cacheDir, version);
-  if (admitted === null) throw new Error(`${join(cacheDir, version)} vanished while installing`);
+  if (admitted === null)
+    throw new Error(`${join(cacheDir, version)} disappeared during the installation`);
   return admitted;
 }
 
 async function verify({ dir, version, signal }: Admission): Promise<void> {
   const there = await readdir(dir);
   for (const name of ['etcd', 'etcdctl']) {
-    if (!there.includes(name)) throw new Error(`it has no ${name}`);
+    if (!there.includes(name)) throw new Error(`the download does not contain ${name}`);
   }
   for (const name of programs) if (there.includes(name)) await chmod(join(dir, name), 0o755);
   const actual = await readBinaryVersion(join(dir, 'etcd'), signal);
-  if (actual !== version) throw new Error(`it is etcd ${actual} and not ${version}`);
+  if (actual !== version) throw new Error(`the download contains etcd ${actual}, not ${version}`);
 }
 
 async function moveInto(

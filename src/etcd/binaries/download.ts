@@ -56,7 +56,7 @@ async function ask({ url, authorization, signal }: Download): Promise<Transfer> 
     const response = await fetch(url, { headers, signal: anySignal([signal, abort.signal]) });
     if (!response.ok || response.body === null) {
       await response.body?.cancel();
-      throw new Error(`${host} answered ${response.status} for ${url.pathname}`);
+      throw new Error(`${host} returned HTTP ${response.status} for ${url.pathname}`);
     }
     const length = Number(response.headers.get('content-length') ?? Number.NaN);
     const totalBytes = Number.isSafeInteger(length) ? length : null;
@@ -67,7 +67,7 @@ async function ask({ url, authorization, signal }: Download): Promise<Transfer> 
       throw new Error(`${host} did not answer within ${answerTimeoutMs / 1000} s`);
     }
     const cause = error instanceof TypeError ? error.cause : undefined;
-    throw cause === undefined ? error : new Error(`${host} cannot be reached: ${textOf(cause)}`);
+    throw cause === undefined ? error : new Error(`${host} is unreachable: ${textOf(cause)}`);
   } finally {
     clearTimeout(tooSlow);
   }
@@ -76,7 +76,7 @@ async function ask({ url, authorization, signal }: Download): Promise<Transfer> 
 async function receive({ body, totalBytes, abort }: Transfer, request: Download): Promise<string> {
   const hash = createHash('sha256');
   const stalled = setTimeout(
-    () => abort.abort(new Error('nothing came any more')),
+    () => abort.abort(new Error('the transfer stalled')),
     request.stallTimeoutMs ?? stallTimeoutDefaultMs,
   );
   let receivedBytes = 0;
@@ -84,7 +84,7 @@ async function receive({ body, totalBytes, abort }: Transfer, request: Download)
     for await (const chunk of chunks) {
       stalled.refresh();
       receivedBytes += chunk.length;
-      if (receivedBytes > bytesMax) throw new Error(`more than ${bytesMax / 1e6} MB came`);
+      if (receivedBytes > bytesMax) throw new Error(`the file is larger than ${bytesMax / 1e6} MB`);
       hash.update(chunk);
       request.onBytes(receivedBytes, totalBytes);
       yield chunk;

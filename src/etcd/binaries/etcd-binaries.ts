@@ -36,17 +36,21 @@ export function warningsFor(version: EtcdVersion, etcdutl: string | null): strin
   const support = supportOf(version);
   if (support === 'end-of-life') {
     warnings.push(
-      `etcd ${version} is past its end of life: move to 3.5 or 3.6. etcdctl stands in for etcdutl.`,
+      `etcd ${version} has reached end of life: upgrade to 3.5 or 3.6. e2d uses etcdctl ` +
+        'instead of etcdutl.',
     );
   }
   if (support === 'untested') {
-    warnings.push(`etcd ${version} is newer than what e2d is tested with (3.5 and 3.6).`);
+    warnings.push(
+      `etcd ${version} is newer than the versions that e2d is tested with (3.5 and 3.6).`,
+    );
   }
   if (etcdutl === null && support !== 'end-of-life') {
     warnings.push(
       compareVersions(version, '3.6.0') < 0
-        ? `etcd ${version} comes without etcdutl: etcdctl stands in for it.`
-        : `etcd ${version} comes without etcdutl: snapshots cannot be checked or restored here.`,
+        ? `etcd ${version} is installed without etcdutl: e2d uses etcdctl instead.`
+        : `etcd ${version} is installed without etcdutl: this node cannot verify or restore ` +
+            'snapshots.',
     );
   }
   return warnings;

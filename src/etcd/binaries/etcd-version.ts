@@ -29,9 +29,9 @@ export function parseEtcdVersion(text: string): EtcdVersion | null {
 export function parseVersionPin(text: string): VersionPin {
   const match = /^v?(\d{1,4})\.(\d{1,4})(?:\.(\d{1,4}))?$/.exec(text.trim());
   if (match === null) {
-    throw new E2dError(`"${text}" is not a version of etcd.`, {
+    throw new E2dError(`"${text}" is not a valid etcd version.`, {
       code: 'E2D_ETCD_VERSION',
-      remedy: 'Give a version such as 3.6.14, or 3.6 for its newest patch.',
+      remedy: 'Use a version such as 3.6.14, or 3.6 for the latest patch release.',
     });
   }
   const [major, minor] = [Number(match[1]), Number(match[2])];

@@ -52,17 +52,17 @@ async function useBinDir(
 ): Promise<EtcdBinaries> {
   const probe = await probeBinDirs([dir], 'bin-dir', signal);
   if (typeof probe === 'string') throw badBinDir(dir, probe);
-  if (probe === null) throw badBinDir(dir, 'it has no executable etcd');
+  if (probe === null) throw badBinDir(dir, 'it contains no etcd executable');
   if (!matchesPin(probe.version, pin)) {
-    throw badBinDir(dir, `it has etcd ${probe.version} and the version asked for is ${pin?.text}`);
+    throw badBinDir(dir, `it contains etcd ${probe.version}, but version ${pin?.text} is required`);
   }
   return probe;
 }
 
 function badBinDir(dir: string, reason: string): E2dError {
-  return new E2dError(`--etcd-bin-dir ${dir} cannot be used: ${reason}.`, {
+  return new E2dError(`Cannot use --etcd-bin-dir ${dir}: ${reason}.`, {
     code: 'E2D_ETCD_BIN_DIR',
-    remedy: 'Name a folder with etcd and etcdctl 3.5 or 3.6, or leave --etcd-bin-dir out.',
+    remedy: 'Use a directory that contains etcd and etcdctl 3.5 or 3.6, or omit --etcd-bin-dir.',
   });
 }
 
@@ -73,7 +73,7 @@ export async function findOnPath(
   const folders = (env['PATH'] ?? '').split(':').filter((folder) => folder.startsWith('/'));
   const probe = await probeBinDirs(folders, 'path', signal);
   if (probe === null) return { binaries: null, passedOver: ['there is no etcd on PATH'] };
-  if (typeof probe === 'string') return { binaries: null, passedOver: [`on PATH ${probe}`] };
+  if (typeof probe === 'string') return { binaries: null, passedOver: [`on PATH, ${probe}`] };
   if (matchesPin(probe.version, pin)) return { binaries: probe, passedOver: [] };
   return { binaries: null, passedOver: [`${probe.etcd} on PATH is etcd ${probe.version}`] };
 }
@@ -89,7 +89,7 @@ async function probeBinDirs(
   const dir = dirname(etcd);
   const besideFirst = [dir, ...folders];
   const etcdctl = await firstExecutable('etcdctl', besideFirst);
-  if (etcdctl === null) return `${etcd} is there but etcdctl is not`;
+  if (etcdctl === null) return `${etcd} exists but etcdctl is missing`;
   const etcdutl = await firstExecutable('etcdutl', besideFirst);
   try {
     const version = await readBinaryVersion(etcd, signal);
@@ -98,6 +98,6 @@ async function probeBinDirs(
     return { dir, etcd, etcdctl, etcdutl, version, origin, source: null, warnings };
   } catch (error) {
     signal.throwIfAborted();
-    return `${etcd} does not run: ${textOf(error)}`;
+    return `${etcd} failed to run: ${textOf(error)}`;
   }
 }

@@ -25,7 +25,7 @@ const unpackTimeoutMs = 60_000;
  */
 export async function installPackages(installation: Installation): Promise<EtcdBinaries> {
   const suites = await machineSuites();
-  if (suites.length === 0) throw new Error('this machine takes no packages from Debian or Ubuntu');
+  if (suites.length === 0) throw new Error('this machine has no Debian or Ubuntu package sources');
   return installFromSuites(suites, installation);
 }
 
@@ -127,12 +127,13 @@ async function chooseOffer(
     const version = parseEtcdVersion(packageVersion);
     if (version !== null && clients.has(packageVersion)) offers.push({ version, packageVersion });
   }
-  if (offers.length === 0) throw new Error('it offers no etcd-server with its etcd-client');
+  if (offers.length === 0)
+    throw new Error('no matching etcd-server and etcd-client packages are available');
   const newest = offers
     .filter(({ version }) => accepts(version))
     .sort((a, b) => compareVersions(b.version, a.version))[0];
   if (newest !== undefined) return newest;
-  throw new Error(`it offers etcd ${offers.map(({ version }) => version).join(', ')} only`);
+  throw new Error(`only etcd ${offers.map(({ version }) => version).join(', ')} is available`);
 }
 
 interface Unpacking extends Pick<Installation, 'env' | 'signal'> {

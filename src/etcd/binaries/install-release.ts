@@ -37,12 +37,13 @@ export async function installRelease(
 
 function wrongChecksum({ url, sha256 }: EtcdRelease, actual: string): E2dError {
   return new E2dError(
-    `${url.href} has the SHA-256 ${actual} and not ${sha256}: it is damaged or not authentic.`,
+    `${url.href} has SHA-256 ${actual}, expected ${sha256}. The download is corrupt or not ` +
+      'authentic.',
     {
       code: 'E2D_ETCD_CHECKSUM',
       remedy:
-        'Nothing was installed. Try again; if it stays so, check E2D_ETCD_RELEASES_URL and what ' +
-        'stands between this machine and that server.',
+        'Nothing was installed. Try again. If it fails again, check E2D_ETCD_RELEASES_URL and ' +
+        'any proxy between this machine and that server.',
     },
   );
 }

@@ -60,7 +60,7 @@ function installMethods(
   release: ReturnType<typeof chooseRelease>,
 ): InstallMethod[] {
   const fromRelease = async () => {
-    if (release === null) throw new Error('no checksum of such a release is built in');
+    if (release === null) throw new Error('e2d has no built-in checksum for this release');
     return installRelease(release, installation);
   };
   return [
@@ -79,11 +79,11 @@ function refuseUnsupported(pin: VersionPin): void {
 
 function notFound(pin: VersionPin | null, reasons: readonly string[]): E2dError {
   const what = pin === null ? 'etcd' : `etcd ${pin.text}`;
-  const message = `${what} was neither found nor could it be installed: ${reasons.join('; ')}.`;
+  const message = `Cannot find or install ${what}: ${reasons.join('; ')}.`;
   return new E2dError(message, {
     code: 'E2D_ETCD_NOT_FOUND',
     remedy:
-      'Name the folder of etcd and etcdctl with --etcd-bin-dir, or a mirror of the releases ' +
-      'with E2D_ETCD_RELEASES_URL.',
+      'Set --etcd-bin-dir to a directory with etcd and etcdctl, or set E2D_ETCD_RELEASES_URL ' +
+      'to a release mirror.',
   });
 }

@@ -33,6 +33,6 @@ export async function readBinaryVersion(etcd: string, signal: AbortSignal): Prom
   const run = { args: ['--version'], env: {}, signal, timeoutMs: versionTimeoutMs };
   const output = await runProgram(etcd, run);
   const version = parseEtcdVersion(/^etcd Version: (\S+)/m.exec(output)?.[1] ?? '');
-  if (version === null) throw new Error(`${etcd} --version printed no version of etcd`);
+  if (version === null) throw new Error(`${etcd} --version did not print an etcd version`);
   return version;
 }

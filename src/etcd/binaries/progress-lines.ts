@@ -63,7 +63,7 @@ function sentenceOf(progress: Exclude<EtcdInstallProgress, Download>): string {
     case 'step':
       return progress.text;
     case 'refused':
-      return `Not from the ${progress.source}: ${progress.reason}`;
+      return `Cannot install from the ${progress.source}: ${progress.reason}`;
     case 'installed':
       return `Installed etcd ${progress.version} in ${progress.dir}`;
   }

@@ -59,9 +59,9 @@ function releaseArchOf(processorArch: string): ReleaseArch | null {
 function baseAddress(env: NodeJS.ProcessEnv): { base: URL; authorization: string | null } {
   const text = env['E2D_ETCD_RELEASES_URL'] || officialReleases;
   if (!URL.canParse(text) || !/^https?:$/.test(new URL(text).protocol)) {
-    throw new E2dError('E2D_ETCD_RELEASES_URL is not an http or https address.', {
+    throw new E2dError('E2D_ETCD_RELEASES_URL is not an http or https URL.', {
       code: 'E2D_ETCD_RELEASES_URL',
-      remedy: `Give an address such as ${officialReleases}, or leave it out.`,
+      remedy: `Set it to a URL such as ${officialReleases}, or unset it.`,
     });
   }
   const base = new URL(text);

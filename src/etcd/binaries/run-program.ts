@@ -38,8 +38,8 @@ interface Failure {
 
 function failureOf(path: string, { error, stderr, timeoutMs }: Failure): string {
   const program = basename(path);
-  if (error.code === 'ENOENT') return `${program} is not there`;
-  if (error.killed === true) return `${program} did not end within ${timeoutMs / 1000} s`;
+  if (error.code === 'ENOENT') return `${program} was not found`;
+  if (error.killed === true) return `${program} did not finish within ${timeoutMs / 1000} s`;
   const lastLine = stderr.trim().split('\n').at(-1) ?? '';
   const reason = lastLine === '' ? error.message.split('\n')[0] : lastLine.slice(0, 300);
   return `${program} failed (${String(error.code ?? 'no exit code')}): ${reason}`;

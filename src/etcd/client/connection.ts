@@ -188,7 +188,7 @@ export class Connection {
   }
 
   #aborted(): EtcdFault {
-    return new EtcdFault('aborted', `The call to ${this.#url} was ended by its caller.`);
+    return new EtcdFault('aborted', `The request to ${this.#url} was cancelled.`);
   }
 }
 

@@ -218,7 +218,7 @@ function leasesOf(connection: Connection) {
         ({ leaseClient }, bounds) => keepAlive(leaseClient, [id], bounds),
         options,
       );
-      if (seconds <= 0) throw new EtcdFault('not-found', `Lease ${id} has ended.`);
+      if (seconds <= 0) throw new EtcdFault('not-found', `Lease ${id} has expired or was revoked.`);
     },
     async timeToLive(id, options) {
       const { TTL: seconds } = await connection.quorum(

@@ -100,7 +100,7 @@ export function faultAt(url: string, { code, message, cause }: EtcdFault): EtcdF
 }
 
 const authErrorHint =
-  ' (etcd answers its users only: give e2d a --client-cert whose CN is a user with these rights)';
+  ' (etcd authentication is enabled: use a --client-cert whose CN is a user with this permission)';
 
 /** Converts any thrown value to a `Fault`, which is plain data. */
 export function faultOf(thrown: unknown): Fault {

@@ -70,13 +70,13 @@ export function grpcResponse(request: ClientHttp2Stream, maxBytes = Infinity): P
     request.once('response', noteStatus).once('trailers', noteStatus);
     request.on('data', (chunk: Buffer) => {
       sizeBytes += chunk.length;
-      if (sizeBytes > maxBytes) request.destroy(new Error('the answer is too long'));
+      if (sizeBytes > maxBytes) request.destroy(new Error('the response is too large'));
       else chunks.push(chunk);
     });
     request.on('error', (problem) => reject(fault ?? problem));
     request.once('close', () => {
       if (fault === null) resolve(Buffer.concat(chunks).subarray(prefixBytes));
-      else reject(fault ?? new Error('the connection ended'));
+      else reject(fault ?? new Error('the connection was closed'));
     });
   });
 }

@@ -27,22 +27,26 @@ export async function readHashKv(
   const cancel = deadline(timeoutMs, signal);
   const failed = (text: string, cause: unknown) =>
     hasExpired(cancel)
-      ? new EtcdFault('deadline', `${url}: no hash came within ${timeoutMs} ms.`, cause)
+      ? new EtcdFault(
+          'deadline',
+          `${url}: the hash request timed out after ${timeoutMs} ms.`,
+          cause,
+        )
       : new EtcdFault(signal?.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
-  if (cancel.aborted) throw failed('The call was ended by its caller.', cancel.reason);
+  if (cancel.aborted) throw failed('the request was cancelled.', cancel.reason);
   const session = dialHttp2(url, tls);
-  const destroy = () => session.destroy(new Error('the call was ended'));
+  const destroy = () => session.destroy(new Error('the request was cancelled'));
   cancel.addEventListener('abort', destroy);
   try {
     const message = encodeMessage('HashKVRequest', { revision });
     const request = grpcRequest(session, 'Maintenance/HashKV', { message, token });
     const lost = new Promise<never>((_, reject) => session.on('error', reject));
     const bytes = await Promise.race([grpcResponse(request, largestAnswerBytes), lost]);
-    const found = decodeMessage('HashKVResponse', bytes, 'etcd sent what is no hash of its keys.');
+    const found = decodeMessage('HashKVResponse', bytes, 'etcd sent an invalid hash response.');
     return { revision, hash: found.hash, compactRevision: found.compactRevision.toNumber() };
   } catch (problem) {
     if (problem instanceof EtcdFault) throw faultAt(url, problem);
-    throw failed('the hash of its keys could not be asked for.', problem);
+    throw failed('the hash request failed.', problem);
   } finally {
     cancel.removeEventListener('abort', destroy);
     session.destroy();

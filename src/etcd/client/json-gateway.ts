@@ -32,7 +32,7 @@ export async function hasJsonGateway(
     });
     asked.on('error', (problem) => {
       const code = hasExpired(limit) ? 'deadline' : 'unavailable';
-      reject(new EtcdFault(code, `${url}: it cannot be asked as JSON.`, problem));
+      reject(new EtcdFault(code, `${url}: the request to the JSON gateway failed.`, problem));
     });
     asked.end('{}');
   });

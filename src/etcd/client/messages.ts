@@ -75,7 +75,7 @@ export function encodeMessage<Name extends keyof Requests>(name: Name, fields: R
 export function decodeMessage<Name extends keyof Responses>(
   name: Name,
   bytes: Buffer,
-  problem = 'etcd sent what is no message of its own.',
+  problem = 'etcd sent a malformed message.',
 ): Responses[Name] {
   try {
     // With a length, the decoder also rejects a number that runs past the end.

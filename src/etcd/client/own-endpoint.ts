@@ -32,12 +32,12 @@ async function ownStatus(
   options: CallOptions | undefined,
 ): ReturnType<EtcdEndpoint['status']> {
   const owner = await own.owner();
-  if (owner === null) throw new EtcdFault('unavailable', 'No etcd of this node runs.');
+  if (owner === null) throw new EtcdFault('unavailable', 'etcd is not running on this node.');
   const answer = await open().status(options);
   const { memberId, clusterId } = answer;
   if (memberId === owner.memberId && clusterId === owner.clusterId) return answer;
   const who = `member ${memberId} of cluster ${clusterId}`;
-  const sentence = `${own.clientUrl} is answered by ${who}, which is not the etcd of this node (S22).`;
+  const sentence = `${own.clientUrl} is served by ${who}, which is not this node's etcd (S22).`;
   throw new EtcdFault('wrong-member', sentence);
 }
 

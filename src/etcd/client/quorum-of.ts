@@ -17,7 +17,7 @@ export async function requireQuorumOf(
   if (clusterId === null || status.clusterId === clusterId) return;
   throw new EtcdFault(
     'wrong-member',
-    `${endpoint.url} is answered by cluster ${status.clusterId}, and not by ${clusterId} (S22).`,
+    `${endpoint.url} is served by cluster ${status.clusterId}, not ${clusterId} (S22).`,
   );
 }
 
@@ -30,7 +30,7 @@ export async function firstWithQuorum(
   endpoints: readonly EtcdEndpoint[],
   bounds: CallOptions,
 ): Promise<EtcdEndpoint> {
-  let reason = 'none is known';
+  let reason = 'no endpoint is known';
   for (const endpoint of endpoints) {
     try {
       await requireQuorumOf(clusterId, endpoint, bounds);
@@ -39,5 +39,5 @@ export async function firstWithQuorum(
       reason = faultOf(problem).message;
     }
   }
-  throw new EtcdFault('unavailable', `No member with quorum answers: ${reason}`);
+  throw new EtcdFault('unavailable', `No member with quorum is reachable: ${reason}`);
 }

@@ -35,6 +35,6 @@ function parse(text: string, url: string) {
   try {
     return variablesSchema.parse(JSON.parse(text))['raft.status'];
   } catch (problem) {
-    throw new EtcdFault('unexpected-answer', `${url} does not tell raft's progress.`, problem);
+    throw new EtcdFault('unexpected-answer', `${url} did not report Raft progress.`, problem);
   }
 }

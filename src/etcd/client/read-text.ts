@@ -27,7 +27,11 @@ export function readText(
   return new Promise((resolve, reject) => {
     const fail = (problem: Error) =>
       reject(
-        new EtcdFault(hasExpired(limit) ? 'deadline' : 'unavailable', `${url} failed.`, problem),
+        new EtcdFault(
+          hasExpired(limit) ? 'deadline' : 'unavailable',
+          `The request to ${url} failed.`,
+          problem,
+        ),
       );
     const asked = send(url, settings, (answer) => {
       const chunks: Buffer[] = [];
@@ -36,7 +40,7 @@ export function readText(
       answer.on('data', (chunk: Buffer) => {
         chunks.push(chunk);
         size += chunk.length;
-        if (size > largestAnswerBytes) answer.destroy(new Error('the answer is too long'));
+        if (size > largestAnswerBytes) answer.destroy(new Error('the response is too large'));
       });
       answer.on('end', () => resolve(Buffer.concat(chunks).toString('utf8')));
     });

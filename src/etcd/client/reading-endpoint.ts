@@ -67,7 +67,7 @@ export function readOnlyEndpoint(
 ): EtcdEndpoint {
   const refuse = async (): Promise<never> => {
     onRefused();
-    throw new EtcdFault('aborted', 'This e2d only observes, and changes nothing.');
+    throw new EtcdFault('aborted', 'This e2d is in observe mode and makes no changes.');
   };
   const methods = Object.entries(isReadOnlyMethod).map(([name, isThere]) => [
     name,

@@ -145,5 +145,5 @@ export class SnapshotDecoder {
 }
 
 function malformed(): EtcdFault {
-  return new EtcdFault('unexpected-answer', 'etcd sent what is no message of a snapshot.');
+  return new EtcdFault('unexpected-answer', 'etcd sent a malformed snapshot message.');
 }

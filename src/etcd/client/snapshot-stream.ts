@@ -91,7 +91,7 @@ class SnapshotReader {
     request.on('response', (headers) => {
       const status = headers[':status'];
       this.#outcome = faultOfGrpcStatus(headers);
-      if (status !== 200) this.#end(this.#unavailable(`it answered with status ${status}`));
+      if (status !== 200) this.#end(this.#unavailable(`received HTTP ${status}`));
     });
     request.on('trailers', (headers) => {
       this.#outcome = faultOfGrpcStatus(headers);
@@ -99,7 +99,7 @@ class SnapshotReader {
     request.on('data', (chunk: Buffer) => this.#take(chunk));
     request.on('end', () => this.#complete());
     request.on('error', (problem) => this.#lost(problem));
-    request.on('close', () => this.#end(this.#unavailable('the connection ended')));
+    request.on('close', () => this.#end(this.#unavailable('the connection was closed')));
   }
 
   #take(chunk: Buffer): void {
@@ -119,15 +119,15 @@ class SnapshotReader {
   #complete(): void {
     const total = (this.#decoder.databaseBytes ?? 0) + trailerBytes;
     if (this.#outcome) this.#end(faultAt(this.#url, this.#outcome));
-    else if (this.#outcome === undefined) this.#end(this.#unavailable('the connection ended'));
+    else if (this.#outcome === undefined) this.#end(this.#unavailable('the connection was closed'));
     else if (this.#receivedBytes !== total || !this.#decoder.betweenMessages) {
-      const sentence = `${this.#receivedBytes} bytes of a snapshot came instead of ${total}`;
+      const sentence = `received ${this.#receivedBytes} bytes of the snapshot, expected ${total}`;
       this.#end(new EtcdFault('unexpected-answer', `${this.#url}: ${sentence}.`));
     } else this.#end(null);
   }
 
   #expectBytes(): void {
-    const sentence = `nothing came of the snapshot for ${this.#silenceMs} ms`;
+    const sentence = `received no snapshot data for ${this.#silenceMs} ms`;
     const silent = () => this.#end(new EtcdFault('deadline', `${this.#url}: ${sentence}.`));
     this.#silence = setTimeout(silent, this.#silenceMs);
   }
@@ -169,5 +169,5 @@ class SnapshotReader {
 }
 
 function abortedAt(url: string): EtcdFault {
-  return new EtcdFault('aborted', `The call to ${url} was ended by its caller.`);
+  return new EtcdFault('aborted', `The request to ${url} was cancelled.`);
 }

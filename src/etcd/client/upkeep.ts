@@ -141,6 +141,6 @@ export async function readVersions(
     const { etcdcluster: cluster, storage } = versionsSchema.parse(JSON.parse(text));
     return { cluster, storage };
   } catch (problem) {
-    throw new EtcdFault('unexpected-answer', `${url} does not tell its version.`, problem);
+    throw new EtcdFault('unexpected-answer', `${url} did not report its version.`, problem);
   }
 }

@@ -37,7 +37,11 @@ async function* piecesIn(
     let rest = held.length === 1 ? chunk : Buffer.concat(held);
     while (rest.length >= (left ?? prefixBytes)) {
       if (left === null) {
-        if (rest[0] !== 0) throw new EtcdFault('unexpected-answer', 'etcd compresses its events.');
+        if (rest[0] !== 0)
+          throw new EtcdFault(
+            'unexpected-answer',
+            'etcd sent compressed watch events, which e2d does not support.',
+          );
         [left, rest] = [rest.readUInt32BE(1), rest.subarray(prefixBytes)];
       } else {
         yield { bytes: rest.subarray(0, left), isLast: true };

@@ -45,7 +45,7 @@ export function decodeWatchAnswer(message: Buffer): WatchAnswer {
   if (response.canceled) {
     const reason = response.cancelReason.toString();
     const code = reason.includes('permission') ? 'permission' : 'unavailable';
-    throw new EtcdFault(code, `etcd has ended the watch (${reason || 'it does not say why'}).`);
+    throw new EtcdFault(code, `etcd cancelled the watch (${reason || 'no reason was given'}).`);
   }
   return {
     revision: response.header?.revision.toNumber() ?? 0,

@@ -53,7 +53,7 @@ async function* answersOf(
   const { answersIn, encodeWatch } = await loadEtcd3();
   const failed = (text: string, cause?: unknown) =>
     new EtcdFault(signal.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
-  if (signal.aborted) throw failed('the call was ended by its caller.');
+  if (signal.aborted) throw failed('the request was cancelled.');
   const session = dialHttp2(url, tls);
   const end = () => session.destroy();
   signal.addEventListener('abort', end, { once: true });
@@ -75,10 +75,10 @@ async function* answersOf(
     yield* answersIn(request);
     throw outcome ?? failed('the watch ended.');
   } catch (problem) {
-    if (signal.aborted) throw failed('the call was ended by its caller.', problem);
+    if (signal.aborted) throw failed('the request was cancelled.', problem);
     if (problem instanceof CompactedFault) throw problem;
     if (problem instanceof EtcdFault) throw faultAt(url, problem);
-    throw failed('the watch broke off.', problem);
+    throw failed('the watch was interrupted.', problem);
   } finally {
     stopPinging();
     signal.removeEventListener('abort', end);
@@ -92,7 +92,7 @@ function keepPinging(session: ClientHttp2Session): () => void {
   const timer = setInterval(() => {
     if (session.connecting) return;
     if (!isAnswered || session.destroyed) {
-      session.destroy(new Error('nobody answered for a while'));
+      session.destroy(new Error('the keep-alive ping timed out'));
       return;
     }
     isAnswered = false;

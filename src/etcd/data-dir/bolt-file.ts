@@ -40,11 +40,14 @@ async function inspect(file: FileHandle): Promise<BoltFile> {
   if (size === 0) return { kind: 'empty' };
   const meta = await newestMeta(file);
   if (meta === null) {
-    return { kind: 'damaged', problem: 'neither of its two headers is that of a database' };
+    return { kind: 'damaged', problem: 'both of its header pages are invalid' };
   }
   const leastBytes = meta.pageCount * meta.pageSize;
   if (size < leastBytes) {
-    return { kind: 'damaged', problem: `it has ${size} bytes, its header says ${leastBytes}` };
+    return {
+      kind: 'damaged',
+      problem: `it has ${size} bytes, but its header requires ${leastBytes}`,
+    };
   }
   return { kind: 'sound', rootBuckets: await rootBuckets(file, meta) };
 }

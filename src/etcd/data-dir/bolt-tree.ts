@@ -128,5 +128,5 @@ function elementsOf(page: Page): Element[] {
 }
 
 function damaged(): never {
-  throw new InvalidDatabase('it is not the database of a member');
+  throw new InvalidDatabase('it is not a valid etcd database');
 }

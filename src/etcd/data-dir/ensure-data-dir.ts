@@ -14,7 +14,7 @@ export async function ensureDataDir(directory: string): Promise<void> {
     const { mode } = await stat(directory);
     if ((mode & 0o777) !== 0o700) await chmod(directory, 0o700);
   } catch (error) {
-    throw new E2dError(`The directory ${directory} cannot be used: ${textOf(error)}.`, {
+    throw new E2dError(`Cannot use the directory ${directory}: ${textOf(error)}.`, {
       code: 'E2D_DATA_DIR',
       remedy: await remedyFor(directory, error),
       cause: error,
@@ -34,17 +34,17 @@ async function makeFolder(folder: string): Promise<void> {
  */
 async function remedyFor(directory: string, error: unknown): Promise<string> {
   if ((error as NodeJS.ErrnoException).code === 'EROFS') return readOnlyRemedy;
-  if (!isForbidden(error)) return 'Give a directory that the user e2d runs as can write to.';
+  if (!isForbidden(error)) return 'Use a directory that the e2d user can write to.';
   const [user, group] = [process.geteuid?.() ?? 0, process.getegid?.() ?? 0];
-  const describeExistingData = await firstSeen(directory);
-  if (describeExistingData !== null && describeExistingData !== directory) {
-    return `${describeExistingData} keeps user ${user} out: give a directory elsewhere, or let that user in.`;
+  const existing = await firstSeen(directory);
+  if (existing !== null && existing !== directory) {
+    return `User ${user} cannot access ${existing}. Grant access, or use a directory elsewhere.`;
   }
   const command =
-    describeExistingData === null
+    existing === null
       ? `install -d -m 700 -o ${user} -g ${group} ${(await missingDirectories(directory)).join(' ')}`
-      : `chown -R ${user}:${group} ${describeExistingData}`;
-  return `Let the user that e2d runs as have it: ${command}`;
+      : `chown -R ${user}:${group} ${existing}`;
+  return `Make the e2d user its owner: ${command}`;
 }
 
 /**
@@ -88,9 +88,14 @@ export async function ensureStateDir(directory: string): Promise<void> {
       () => ownUid,
     );
     if (uid === ownUid || uid === 0) continue;
-    throw stateDirOwnerError(`${join(directory, name)} in the state dir belongs to user ${uid}.`, {
-      remedy: 'Somebody else could write there: look at what it is, and remove it or take it over.',
-    });
+    throw stateDirOwnerError(
+      `${join(directory, name)} in the state directory belongs to user ${uid}.`,
+      {
+        remedy:
+          'Another user was able to write there. Inspect the file, then remove it or change its ' +
+          'owner.',
+      },
+    );
   }
 }
 
@@ -109,12 +114,13 @@ export async function refuseForeignDirectory(
   );
   if (owner === ownUid) return;
   throw stateDirOwnerError(
-    `The ${kind} dir ${directory} belongs to user ${owner}, and this e2d runs as ${ownUid}.`,
+    `The ${kind} directory ${directory} belongs to user ${owner}, but this e2d runs as user ` +
+      `${ownUid}.`,
     {
       remedy:
-        `Run it as the user of the node: "sudo -u '#${owner}' e2d ...", or by its service. Only if ` +
-        `the node is to be user ${ownUid}'s for good, give that one its data dir and its state dir ` +
-        `first (chown -R ${ownUid}).`,
+        `Run e2d through its service, or as the node's user: "sudo -u '#${owner}' e2d ...". To ` +
+        `move the node to user ${ownUid} permanently, first change the owner of its data and ` +
+        `state directories (chown -R ${ownUid}).`,
     },
   );
 }

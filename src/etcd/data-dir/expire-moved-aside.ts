@@ -28,8 +28,8 @@ export const defaultExpiryPolicy: ExpiryPolicy = {
 
 /** Explains `defaultExpiryPolicy` to the operator before data is moved aside. */
 export const expiryLines: readonly string[] = [
-  'What is moved aside is removed after seven days, or after an hour where less than a tenth of the',
-  'disk is free: copy it elsewhere to keep it.',
+  'Data that is moved aside is deleted after seven days, or after one hour if less than 10% of the',
+  'disk is free. To keep it, copy it elsewhere.',
 ];
 
 export interface ExpiryOptions {

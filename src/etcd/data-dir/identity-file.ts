@@ -132,20 +132,21 @@ function parseIdentity(content: string, path: string): Identity {
   try {
     json = JSON.parse(content);
   } catch (error) {
-    throw unreadable(path, 'it is not JSON', error);
+    throw unreadable(path, 'it is not valid JSON', error);
   }
   const parsed = identitySchema.safeParse(json);
   if (parsed.success) return parsed.data;
   const first = parsed.error.issues[0];
   const place = first === undefined || first.path.length === 0 ? 'it' : first.path.join('.');
-  throw unreadable(path, `${place} is wrong (${first?.message ?? 'unknown'})`, parsed.error);
+  throw unreadable(path, `${place} is invalid (${first?.message ?? 'unknown'})`, parsed.error);
 }
 
 function unreadable(path: string, problem: string, cause: unknown): E2dError {
-  return new E2dError(`This node's identity ${path} cannot be read: ${problem}.`, {
+  return new E2dError(`Cannot read this node's identity file ${path}: ${problem}.`, {
     code: 'E2D_IDENTITY_UNREADABLE',
     remedy:
-      'Restore the file from a backup, or move it away: a node that has its data goes on from it, and one without is a new one.',
+      'Restore the file from a backup, or move it away. Without the file, a node that has data ' +
+      'continues from that data, and a node without data starts as a new node.',
     cause,
   });
 }

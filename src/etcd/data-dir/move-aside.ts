@@ -23,7 +23,7 @@ export async function moveAside(
     .replaceAll(/[^a-z0-9]+/g, '-')
     .replaceAll(/^-|-$/g, '');
   const to = join(dataDir, `member.${time}.${word === '' ? 'unknown' : word}`);
-  if (await exists(to)) throw refusal(from, `${to} is there already and is not overwritten`);
+  if (await exists(to)) throw refusal(from, `${to} already exists`);
   try {
     await rename(from, to);
   } catch (error) {
@@ -48,9 +48,9 @@ async function exists(path: string): Promise<boolean> {
 }
 
 function refusal(from: string, problem: string, cause?: unknown): E2dError {
-  return new E2dError(`The data in ${from} could not be moved aside (S3): ${problem}.`, {
+  return new E2dError(`Cannot move aside the data in ${from} (S3): ${problem}.`, {
     code: 'E2D_MOVE_ASIDE',
-    remedy: `Make sure that ${from} is a directory of the data dir's own file system.`,
+    remedy: `Check that ${from} is a directory on the same file system as the data directory.`,
     cause,
   });
 }

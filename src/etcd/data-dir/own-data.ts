@@ -48,7 +48,7 @@ async function survey(dataDir: string, access: Access): Promise<Found> {
   const names = await namesIn(dataDir);
   if (names === null) return none;
   if (names.includes('proxy')) {
-    return foreignDataDir(`${dataDir} is the data dir of an etcd v2 proxy, not of a member`);
+    return foreignDataDir(`${dataDir} is the data directory of an etcd v2 proxy, not of a member`);
   }
   if (names.includes('member')) return inspectMemberDir(join(dataDir, 'member'), access);
   const foreign = names.filter((name) => !isAllowedInDataDir(name)).sort();
@@ -56,7 +56,7 @@ async function survey(dataDir: string, access: Access): Promise<Found> {
   const shown = foreign.slice(0, 3).join(', ');
   const more = foreign.length > 3 ? ` and ${foreign.length - 3} more` : '';
   return foreignDataDir(
-    `${dataDir} is not an etcd data dir and not empty: it holds ${shown}${more}`,
+    `${dataDir} is not empty and is not an etcd data directory: it contains ${shown}${more}`,
   );
 }
 
@@ -91,7 +91,8 @@ async function expectUsable(member: string, access: Access): Promise<void> {
  */
 async function inspectMemberWithoutWal(member: string): Promise<Found> {
   const db = await readBoltFile(join(member, 'snap', 'db'));
-  if (db.kind === 'damaged') return unreadable(`the database ${member}/snap/db: ${db.problem}`);
+  if (db.kind === 'damaged')
+    return unreadable(`the database ${member}/snap/db is damaged: ${db.problem}`);
   const files = (await namesIn(join(member, 'snap'))) ?? [];
   const snapshots = files.filter((name) => name.endsWith('.snap') || name.endsWith('.snap.db'));
   const inUse = db.kind === 'sound' && (db.rootBuckets ?? ['']).some((bucket) => bucket !== 'meta');
@@ -123,8 +124,12 @@ async function looksUnmounted(path: string): Promise<boolean> {
 }
 
 function unmountedWal(member: string): Found {
-  const problem = `${member} has a database, and its write-ahead log is not in ${member}/wal: is the disk of it mounted?`;
-  const remedy = `mount what belongs at ${member}/wal; if the log is gone for good, move ${member} away, and this node joins anew`;
+  const problem =
+    `${member} has a database, but ${member}/wal has no write-ahead log: its disk may not be ` +
+    'mounted';
+  const remedy =
+    `mount the disk for ${member}/wal; if the log is permanently lost, move ${member} away so ` +
+    'that this node joins as a new member';
   return { data: { kind: 'unknown', problem, remedy }, abandonedStart: false };
 }
 
@@ -134,7 +139,7 @@ async function namesIn(directory: string): Promise<readonly string[] | null> {
 
 /** e2d must not move these files aside, so it cannot create a member here (S3). */
 function foreignDataDir(problem: string): Found {
-  const remedy = 'move what is in it elsewhere, or start e2d with another --data-dir';
+  const remedy = 'move its contents elsewhere, or start e2d with a different --data-dir';
   return { data: { kind: 'unknown', problem, remedy }, abandonedStart: false };
 }
 

@@ -7,7 +7,8 @@ export async function readSmallFile(path: string): Promise<string> {
   const file = await open(path, 'r');
   try {
     const { size } = await file.stat();
-    if (size > mostBytes) throw new Error(`it has ${size} bytes, more than ${mostBytes}`);
+    if (size > mostBytes)
+      throw new Error(`its size of ${size} bytes exceeds the limit of ${mostBytes}`);
     return await file.readFile('utf8');
   } finally {
     await file.close();

@@ -41,7 +41,7 @@ export async function acquireStateLock(stateDir: string): Promise<StateLock> {
   await ensureStateDir(stateDir);
   const path = join(stateDir, 'e2d.lock');
   const self = await identifyProcess(process.pid);
-  if (self === null) throw new Error('this process is not in /proc');
+  if (self === null) throw new Error('cannot find this process in /proc');
   const nonce = randomBytes(8).toString('hex');
   const folder = { path: resolve(stateDir), id: await idOf(stateDir) };
   const text = `${JSON.stringify({ ...self, nonce, folder } satisfies Holder)}\n`;
@@ -62,7 +62,7 @@ export async function acquireStateLock(stateDir: string): Promise<StateLock> {
   } finally {
     await rm(draft, { force: true });
   }
-  throw alreadyRunning(stateDir, 'several others that are starting right now');
+  throw alreadyRunning(stateDir, 'several processes are starting at the same time');
 }
 
 /** Tells whether a running process holds the lock. Changes nothing. */
@@ -144,9 +144,9 @@ async function readOrNull(path: string): Promise<string | null> {
 }
 
 function alreadyRunning(stateDir: string, holder: string): E2dError {
-  return new E2dError(`The state dir ${stateDir} is in use by another e2d: ${holder}.`, {
+  return new E2dError(`The state directory ${stateDir} is in use by another e2d: ${holder}.`, {
     code: 'E2D_ALREADY_RUNNING',
-    remedy: 'Stop the other e2d, or give this one a --data-dir (and --state-dir) of its own.',
+    remedy: 'Stop the other e2d, or give this one its own --data-dir (and --state-dir).',
   });
 }
 
@@ -156,13 +156,13 @@ function alreadyRunning(stateDir: string, holder: string): E2dError {
  */
 function copied(stateDir: string, holder: { readonly pid: number; readonly path: string }) {
   return new E2dError(
-    `The state dir ${stateDir} is a copy: its lock names process ${holder.pid}, which is the e2d ` +
-      `of ${holder.path}.`,
+    `The state directory ${stateDir} is a copy: its lock file belongs to process ` +
+      `${holder.pid}, the e2d that uses ${holder.path}.`,
     {
       code: 'E2D_ALREADY_RUNNING',
       remedy:
-        'Leave that e2d alone, and start this node with an empty --data-dir (and --state-dir): ' +
-        'two nodes cannot be one member.',
+        'Leave that e2d running, and start this node with an empty --data-dir (and ' +
+        '--state-dir). Two nodes cannot share one member.',
     },
   );
 }

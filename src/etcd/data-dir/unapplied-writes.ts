@@ -62,7 +62,7 @@ export async function readRequestsAfter(
     }
   }
   if (entries.some((entry, place) => entry.index !== index + 1 + place)) {
-    throw new Error(`its log does not go on after entry ${index}, where its database ends`);
+    throw new Error(`its WAL has a gap after entry ${index}, the last entry in its database`);
   }
   return entries.flatMap(({ request }) => (request === null ? [] : [request]));
 }

@@ -20,7 +20,7 @@ export async function inaccessibleData(dataDir: string, error: unknown): Promise
 }
 
 const brokenDiskRemedy =
-  'look at the kernel log: if the disk is gone for good, mount an empty one in its place';
+  'check the kernel log; if the disk has failed permanently, mount an empty disk in its place';
 
 async function forbidden(dataDir: string, path: string): Promise<OwnData> {
   const user = process.geteuid?.() ?? 0;
@@ -28,7 +28,7 @@ async function forbidden(dataDir: string, path: string): Promise<OwnData> {
   const { shown, uid } = await nearestVisible(path);
   return {
     kind: 'unknown',
-    problem: `${shown} belongs to user ${uid}, and e2d runs as user ${user}, who may not use it`,
+    problem: `e2d runs as user ${user} and cannot access ${shown}, which belongs to user ${uid}`,
     remedy: uid === user ? `chmod -R u+rwX ${dataDir}` : `chown -R ${user}:${group} ${dataDir}`,
   };
 }

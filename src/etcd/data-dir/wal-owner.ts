@@ -13,7 +13,7 @@ export async function readOwner(directory: string): Promise<DataOwner> {
 
 async function readHead(directory: string): Promise<Buffer> {
   const [first] = await walNamesIn(directory);
-  if (first === undefined) throw new Error('it has no log');
+  if (first === undefined) throw new Error('it has no WAL files');
   const file = await open(join(directory, first), 'r');
   try {
     const head = Buffer.alloc(headBytes);
@@ -28,7 +28,7 @@ export function ownerIn(head: Buffer): DataOwner {
   for (const at of recordsIn(head)) {
     if (at.type === recordTypes.metadata) return idsOf(at.data);
   }
-  throw new Error('its log does not say whose it is');
+  throw new Error('its WAL has no metadata record');
 }
 
 /** Metadata {NodeID = 1, ClusterID = 2}. */
@@ -36,7 +36,7 @@ function idsOf(metadata: Buffer): DataOwner {
   const fields = readFields(metadata);
   const [node, cluster] = [fields.get(1), fields.get(2)];
   if (typeof node !== 'bigint' || typeof cluster !== 'bigint') {
-    throw new Error('its log does not name its member and cluster');
+    throw new Error('its WAL has no member ID or cluster ID');
   }
   return { memberId: node.toString(16), clusterId: cluster.toString(16) };
 }

@@ -30,27 +30,35 @@ export const defaultFlags: readonly DefaultFlag[] = [
   {
     value: 'periodic',
     spellings: everywhere('auto-compaction-mode'),
-    why: 'History is kept by age, which a person can reason about, and not by number of revisions.',
+    why: 'Compacts history by age, which is easier to reason about than a number of revisions.',
   },
   {
     value: '1h',
     spellings: everywhere('auto-compaction-retention'),
-    why: 'etcd by itself keeps every revision for ever, until the quota stops all writes. One hour lets watchers and backups catch up after any ordinary interruption.',
+    why:
+      'By default etcd keeps every revision until the quota blocks all writes. One hour lets ' +
+      'watchers and backups catch up after a typical interruption.',
   },
   {
     value: String(8 * 1024 ** 3),
     spellings: everywhere('quota-backend-bytes'),
-    why: '8 GiB is the largest size that etcd recommends; its own default of 2 GiB makes busy clusters read-only too early.',
+    why:
+      '8 GiB is the largest size that etcd recommends. Its default of 2 GiB makes busy ' +
+      'clusters read-only too early.',
   },
   {
     value: 'true',
     spellings: everywhere('pre-vote'),
-    why: 'A member that was cut off must not depose a healthy leader when it returns. Off by default in 3.4.',
+    why:
+      'Keeps a member that returns from a network partition from disrupting a healthy leader. ' +
+      'Off by default in 3.4.',
   },
   {
     value: 'true',
     spellings: everywhere('strict-reconfig-check'),
-    why: 'etcd itself then refuses a membership change that would lose quorum: the last guard behind ours.',
+    why:
+      "Makes etcd reject a membership change that would lose quorum, in addition to e2d's own " +
+      'checks.',
   },
   {
     value: 'true',
@@ -58,7 +66,11 @@ export const defaultFlags: readonly DefaultFlag[] = [
       { since: '3.4.0', flag: 'experimental-initial-corrupt-check' },
       { since: '3.6.0', flag: 'feature-gates', gate: 'InitialCorruptCheck' },
     ],
-    why: 'A member compares its data with its peers before it serves anyone, so that it does not spread corruption after a bad shutdown. Members that restored the same snapshot have nothing to compare, and those that start while nobody serves would wait for one another: none answers before its own check is done. e2d compares the latter once they serve.',
+    why:
+      'A member compares its data with its peers before serving clients, so it cannot spread ' +
+      'corruption after an unclean shutdown. Skipped after a restore, when all members have ' +
+      'the same data. Also skipped while no member is serving, because each would wait for the ' +
+      'others; e2d compares those members once they are serving.',
     notOfRestored: true,
   },
   {
@@ -67,7 +79,9 @@ export const defaultFlags: readonly DefaultFlag[] = [
       { since: '3.4.0', flag: 'experimental-corrupt-check-time' },
       { since: '3.6.0', flag: 'corrupt-check-time' },
     ],
-    why: 'The leader compares all members and raises the CORRUPT alarm. A full hash reads the whole database, so twice a day.',
+    why:
+      'The leader compares all members and raises the CORRUPT alarm on a mismatch. The check ' +
+      'reads the whole database, so it runs only twice a day.',
   },
   {
     value: 'true',
@@ -75,7 +89,9 @@ export const defaultFlags: readonly DefaultFlag[] = [
       { since: '3.5.5', flag: 'experimental-compact-hash-check-enabled' },
       { since: '3.6.0', flag: 'feature-gates', gate: 'CompactHashCheck' },
     ],
-    why: 'Compares hashes that compaction computes anyway: finds corruption within the hour at almost no cost.',
+    why:
+      'Compares the hashes that compaction already computes. This detects corruption within an ' +
+      'hour at almost no cost.',
   },
   {
     value: '1m',
@@ -83,27 +99,34 @@ export const defaultFlags: readonly DefaultFlag[] = [
       { since: '3.4.11', flag: 'experimental-watch-progress-notify-interval' },
       { since: '3.6.0', flag: 'watch-progress-notify-interval' },
     ],
-    why: 'A watcher of quiet keys learns a recent revision to resume from, well inside the hour that compaction leaves. The default is 10 minutes.',
+    why:
+      'Gives watchers of idle keys a recent revision to resume from, well within the one hour ' +
+      'of retained history. The default is 10 minutes.',
   },
   {
     value: 'extensive',
     spellings: everywhere('metrics'),
-    why: 'Adds latency histograms for each RPC, which are what one asks for first in an incident.',
+    why: 'Adds a latency histogram for each RPC, which helps to diagnose incidents.',
   },
   {
     value: 'false',
     spellings: everywhere('enable-grpc-gateway'),
-    why: 'The JSON gateway asks etcd by a certificate of its own, and with users etcd then takes whoever asks the gateway for the user of that one. Nothing in e2d needs it.',
+    why:
+      'The JSON gateway connects to etcd with its own certificate. With authentication ' +
+      "enabled, gateway clients would get the permissions of that certificate's user. e2d does " +
+      'not need the gateway.',
     withClientCertificates: true,
   },
   {
     value: 'zap',
     spellings: everywhere('logger'),
-    why: 'Structured lines in every version; 3.4 would otherwise write its old format.',
+    why: 'Writes structured logs in every version. By default 3.4 uses an older format.',
   },
   {
     value: 'stderr',
     spellings: everywhere('log-outputs'),
-    why: 'The log goes to the file that e2d opened, also under systemd, so that the reason of an exit is found there.',
+    why:
+      'Sends the log to the file that e2d opened, even under systemd, so that e2d can find out ' +
+      'why etcd exited.',
   },
 ];

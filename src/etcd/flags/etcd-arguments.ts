@@ -44,7 +44,7 @@ type Flags = Map<string, string | null>;
 export function etcdArguments(input: EtcdArgumentsInput): readonly string[] {
   const problems = extraArgumentProblems(input.extraArgs ?? [], input.passEnv ?? []);
   if (problems.length > 0) {
-    throw new E2dError(`The extra arguments for etcd cannot be used: ${problems.join('; ')}.`, {
+    throw new E2dError(`Invalid extra arguments for etcd: ${problems.join('; ')}.`, {
       code: 'E2D_BAD_ETCD_ARGS',
       remedy: 'Correct --etcd-extra-args.',
     });

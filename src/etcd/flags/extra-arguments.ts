@@ -2,34 +2,34 @@
 const ownedFlags: Readonly<Record<string, string>> = {
   name: 'use --name',
   'data-dir': 'use --data-dir',
-  'wal-dir': 'e2d finds the write-ahead log in the data dir only',
+  'wal-dir': 'e2d requires the write-ahead log to be in the data directory',
   'config-file': 'etcd would ignore every other flag',
-  'force-new-cluster': 'it makes a second cluster of the same data',
+  'force-new-cluster': 'it would create a second cluster from the same data',
   'listen-peer-urls': 'use --peer-addr',
   'listen-client-urls': 'use --client-addr',
   'advertise-client-urls': 'use --client-addr',
   'initial-advertise-peer-urls': 'use --peer-addr',
-  'initial-cluster': 'e2d decides who forms the cluster',
-  'initial-cluster-state': 'e2d decides whether to form or to join',
-  'initial-cluster-token': 'e2d gives each cluster a token of its own',
-  discovery: 'e2d decides who forms the cluster',
-  'discovery-srv': 'e2d decides who forms the cluster',
-  'discovery-endpoints': 'e2d decides who forms the cluster',
-  'discovery-token': 'e2d decides who forms the cluster',
+  'initial-cluster': 'e2d chooses the initial members',
+  'initial-cluster-state': 'e2d decides whether to create or join a cluster',
+  'initial-cluster-token': 'e2d generates a unique token for each cluster',
+  discovery: 'e2d chooses the initial members',
+  'discovery-srv': 'e2d chooses the initial members',
+  'discovery-endpoints': 'e2d chooses the initial members',
+  'discovery-token': 'e2d chooses the initial members',
   'cert-file': 'use --server-cert',
   'key-file': 'use --server-key',
   'trusted-ca-file': 'use --ca-cert',
-  'client-cert-auth': 'use --client-cert-auth of e2d',
-  'auto-tls': 'e2d itself could not tell such an etcd from a stranger',
+  'client-cert-auth': "use e2d's --client-cert-auth",
+  'auto-tls': 'e2d could not verify a self-signed certificate',
   'peer-cert-file': 'use --peer-cert',
   'peer-key-file': 'use --peer-key',
   'peer-trusted-ca-file': 'use --peer-ca-cert or --ca-cert',
-  'peer-client-cert-auth': 'members always show a certificate where there is TLS',
+  'peer-client-cert-auth': 'members always present a certificate when TLS is enabled',
   'peer-client-cert-file': 'use --peer-cert',
   'peer-client-key-file': 'use --peer-key',
-  'peer-auto-tls': 'members could not tell one another from strangers',
-  'log-outputs': 'e2d reads why etcd ended from its standard error',
-  logger: 'e2d reads why etcd ended from its log',
+  'peer-auto-tls': 'members could not authenticate each other',
+  'log-outputs': "e2d reads etcd's standard error to find out why it exited",
+  logger: "e2d reads etcd's log to find out why it exited",
 };
 
 export interface ExtraFlag {
@@ -51,7 +51,7 @@ export function parseExtraArguments(args: readonly string[]): {
     const flag = parts?.[1];
     if (flag === undefined) {
       // It may be a secret value whose flag is missing, so the message does not quote it.
-      problems.push(`word ${index + 1} of etcd's extra arguments is no flag; write --flag=value`);
+      problems.push(`extra etcd argument ${index + 1} is not a flag; use the form --flag=value`);
       continue;
     }
     const next = args[index + 1];
@@ -84,5 +84,5 @@ export function extraArgumentProblems(
 
 function ownershipProblem(flag: string): string | null {
   const instead = Object.hasOwn(ownedFlags, flag) ? ownedFlags[flag] : undefined;
-  return instead === undefined ? null : `etcd's --${flag} is set by e2d itself: ${instead}`;
+  return instead === undefined ? null : `etcd's --${flag} is managed by e2d: ${instead}`;
 }

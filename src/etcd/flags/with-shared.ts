@@ -47,14 +47,16 @@ export function overriddenOptionWarnings(
     const isHeeded = counting.findLast((one) => one.flag === flag)?.value === before?.value;
     if (before === undefined || isHeeded) return [];
     return [
-      `--${flag} in --etcd-extra-args is not heeded, and can be left out: the cluster has ${flag}=${shared}, by an order.`,
+      `--${flag} in --etcd-extra-args is ignored and can be removed: the cluster spec sets ` +
+        `${flag}=${shared}.`,
     ];
   });
   const isOther = own.version !== null && version && !`${version}.`.startsWith(`${own.version}.`);
   return isOther
     ? [
         ...sentences,
-        `--etcd-version ${own.version} is not heeded, and can be left out: the cluster has etcd ${version}, by an order.`,
+        `--etcd-version ${own.version} is ignored and can be removed: the cluster spec sets ` +
+          `etcd ${version}.`,
       ]
     : sentences;
 }

@@ -312,7 +312,7 @@ function verify(
 ): void {
   if (after.clusterId !== before.clusterId) {
     const ids = `${before.clusterId} before and ${after.clusterId} after`;
-    throw new EtcdFault('wrong-cluster', `The cluster id was ${ids} the change.`);
+    throw new EtcdFault('wrong-cluster', `The cluster ID was ${ids} the change.`);
   }
   const member = after.members.find(({ id }) => id === memberId);
   const visible = {

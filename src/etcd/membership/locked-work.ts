@@ -77,7 +77,7 @@ type Failed = ChangeOutcome & { readonly kind: 'failed' };
 
 const outOfTime = new EtcdFault(
   'deadline',
-  'The change was not made in the time that its lock allows.',
+  'The change did not finish within the time limit of the membership lock.',
 );
 
 /** Runs `work` under the membership lock, and aborts it before the lock can expire. */

@@ -276,7 +276,10 @@ async function change(
     );
     if (succeeded) return wanted;
   }
-  throw new EtcdFault('unavailable', 'Others give orders to this cluster at the same time.');
+  throw new EtcdFault(
+    'unavailable',
+    'Another request is changing the cluster spec at the same time.',
+  );
 }
 
 /**
@@ -292,7 +295,8 @@ async function find(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<Found>
   const { found, revision } = await endpoint.transact({ conditions: [], success }, bounds);
   const pairs = found.map(([pair]) => pair);
   const record = pairs[0] === undefined ? null : parseClusterRecord(pairs[0]);
-  if (record === null) throw new EtcdFault('not-found', 'The cluster has no record of e2d yet.');
+  if (record === null)
+    throw new EtcdFault('not-found', 'The cluster has no e2d cluster record yet.');
   return { record, orders: parseOrders(pairs[1]?.value), pairs, revision };
 }
 

@@ -58,7 +58,7 @@ async function askMember(
     const answer = { status, endpoint };
     // A URL such as localhost reaches the local etcd, which may be a different member.
     if (status.memberId === member.id && status.clusterId === clusterId) return answer;
-    throw new EtcdFault('wrong-member', `${url} is answered by member ${status.memberId}.`);
+    throw new EtcdFault('wrong-member', `${url} is served by member ${status.memberId}.`);
   };
   try {
     return await Promise.any(member.clientUrls.map(ask));

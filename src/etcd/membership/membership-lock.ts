@@ -189,7 +189,7 @@ export async function writeUnderLock(
   if (!succeeded) {
     throw new EtcdFault(
       'lock-lost',
-      'The lock on membership, or what was ordered, was over before the change was made.',
+      'The membership lock was lost, or the request changed, before the change was made.',
     );
   }
 }

@@ -20,7 +20,7 @@ export async function writeOrder(
   const { lineage, snapshotId } = orderOf(plan);
   const record = await readClusterRecord(endpoint, options);
   if (record?.lineage !== lineage) {
-    const sentence = `The cluster is of lineage ${record?.lineage ?? 'unknown'}, not ${lineage}.`;
+    const sentence = `The cluster has lineage ${record?.lineage ?? 'unknown'}, not ${lineage}.`;
     throw new EtcdFault('unexpected-answer', sentence);
   }
   const order = { planId: plan.id, lineage, snapshotId };
@@ -72,7 +72,8 @@ export async function checkOrder(
   if (stands || (await endpoint.roles(options)).includes(orderRoleOf(plan))) return;
   throw new EtcdFault(
     'unexpected-answer',
-    `The cluster holds no order to go back by plan ${plan.id}, whatever gossip says.`,
+    `Gossip announces the rollback plan ${plan.id}, but the cluster has no matching restore ` +
+      'request.',
   );
 }
 

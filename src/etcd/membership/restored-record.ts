@@ -74,7 +74,10 @@ export async function writeRestoredRecord(
   const present = found[0]?.[0];
   const written = present && parseClusterRecord(present);
   if (written?.lineage === record.lineage) return written;
-  throw new EtcdFault('unavailable', 'Another member writes the restored cluster’s record now.');
+  throw new EtcdFault(
+    'unavailable',
+    'Another member is writing the record of the restored cluster.',
+  );
 }
 
 /** S15: the restore was requested on a disk that predates the latest lineage. */

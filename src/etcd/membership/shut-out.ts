@@ -34,12 +34,15 @@ export async function blockerToCopy(
     throw problem;
   });
   if (users?.endsWith(demanded)) {
-    return 'etcd answers its users only, and nobody can copy their passwords: "e2d etcd auth disable" ends that';
+    return (
+      'etcd authentication is enabled, and user passwords cannot be copied: run ' +
+      '"e2d etcd auth disable" first'
+    );
   }
   const { alarms } = await endpoint.status(options);
   // Freeing space disarms alarms, and etcd 3.5 then forgets that other alarms are still raised.
   return alarms.some(({ kind }) => kind === 'nospace')
-    ? 'the database is full: first there must be room in it'
+    ? 'the database is full: free up space in it first'
     : null;
 }
 

@@ -127,7 +127,10 @@ function heldIn(found: readonly KeyValue[] | undefined): HeldRotation {
   if (pair === undefined) return { rotation: null, revision: '0' };
   const rotation = parsed(rotationSchema, pair.value);
   if (rotation !== null) return { rotation, revision: pair.modRevision };
-  throw new EtcdFault('unexpected-answer', `The value of ${rotationKey} is no rotation.`);
+  throw new EtcdFault(
+    'unexpected-answer',
+    `The value of ${rotationKey} is not a valid CA rotation record.`,
+  );
 }
 
 function reissuedIn(found: readonly KeyValue[] = []): Reissued {

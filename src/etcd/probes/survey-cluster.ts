@@ -64,7 +64,7 @@ export async function surveyCluster(
     try {
       const cluster = await askCluster(clientUrl, endpoints, bounds);
       if (clusterId === null || clusterId === cluster.clusterId) return cluster;
-      const sentence = `${clientUrl} is answered by cluster ${cluster.clusterId}, not ${clusterId}.`;
+      const sentence = `${clientUrl} is served by cluster ${cluster.clusterId}, not ${clusterId}.`;
       throw new EtcdFault('wrong-cluster', sentence);
     } catch (problem) {
       const fault = toEtcdFault(problem);
@@ -133,7 +133,9 @@ async function findSuccessorCluster(
   const ask = async ({ clientUrl, clusterId }: SurveyTarget): Promise<ReplacementCluster> => {
     const heir = await askCluster(clientUrl, endpoints, { ...bounds, linearizable: false });
     const isIt = heir.clusterId === clusterId && wasDiscardedFor(heir.record, seeker.lineage);
-    return isIt ? heir : Promise.reject(new Error(`${clientUrl} took nobody's place`));
+    return isIt
+      ? heir
+      : Promise.reject(new Error(`${clientUrl} is not a successor of this cluster`));
   };
   return Promise.any(others.map(ask)).catch(() => null);
 }

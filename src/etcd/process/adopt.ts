@@ -53,7 +53,9 @@ export async function adoptEtcd(options: AdoptOptions): Promise<Adoption> {
   const found = await findEtcd(options.dataDir);
   if (found === null) return { kind: 'not-running', reason: await whyNot(recorded) };
   if (found.name !== options.name) {
-    const reason = `process ${found.pid} uses the data dir under the name "${found.name ?? 'default'}", not "${options.name}"`;
+    const reason =
+      `process ${found.pid} uses the data directory under the name ` +
+      `"${found.name ?? 'default'}", not "${options.name}"`;
     return { kind: 'conflict', pid: found.pid, reason };
   }
   const reason =
@@ -63,7 +65,7 @@ export async function adoptEtcd(options: AdoptOptions): Promise<Adoption> {
   const log = new EtcdLog(options.stateDir, options.logLimits);
   const record = await recordFor(found, recorded, { ...options, log });
   if (record === null) {
-    const reason = `process ${found.pid} uses the data dir and was not launched by e2d`;
+    const reason = `process ${found.pid} uses the data directory but was not started by e2d`;
     return { kind: 'conflict', pid: found.pid, reason };
   }
   if (record !== recorded) await writePidFile(options.stateDir, record);
@@ -82,7 +84,7 @@ function elsewhere({ pid, args }: FoundEtcd, flag: string, wanted?: string): str
   const told = flagValue(args, flag)?.split(',');
   if (wanted === undefined || told === undefined) return null;
   if (told.some((url) => isSameAddress(url, wanted))) return null;
-  return `process ${pid} still runs for ${told.join(', ')}, not ${wanted}`;
+  return `process ${pid} still advertises ${told.join(', ')}, not ${wanted}`;
 }
 
 /** Returns true if any etcd runs on this data dir, whoever launched it. */
@@ -96,12 +98,13 @@ export async function pidOfEtcdOn(dataDir: string): Promise<number | null> {
 }
 
 async function whyNot(recorded: EtcdPidFile | 'damaged' | null): Promise<string> {
-  if (recorded === null) return 'none was left running';
-  if (recorded === 'damaged') return 'the record of it is damaged, and none runs on this data dir';
+  if (recorded === null) return 'no etcd was left running';
+  if (recorded === 'damaged')
+    return 'the PID file is damaged, and no etcd is using this data directory';
   const alive = await isSameProcessAlive(recorded);
   return alive
-    ? `process ${recorded.pid} is another program now`
-    : `the recorded process ${recorded.pid} has ended`;
+    ? `process ${recorded.pid} is now a different program`
+    : `the recorded process ${recorded.pid} has exited`;
 }
 
 /** Finds the running process named etcd that uses this data dir. */

@@ -29,7 +29,8 @@ interface Rule {
 
 const diskFull: EtcdExitReason = {
   kind: 'disk-full',
-  sentence: 'The disk that holds the data dir is full; etcd starts again once there is room.',
+  sentence:
+    'The disk of the data directory is full. etcd restarts automatically once space is available.',
 };
 const diskFullPattern = /no space left on device|disk quota exceeded/;
 /**
@@ -44,12 +45,12 @@ const rules: readonly Rule[] = [
   {
     kind: 'bad-flags',
     pattern: /failed to verify flags: (.+)/,
-    sentence: 'etcd does not accept its flags: $1.',
+    sentence: 'etcd rejected its flags: $1.',
   },
   {
     kind: 'removed-from-cluster',
     pattern: /the member has been permanently removed from the cluster/,
-    sentence: 'This member was removed from the cluster and cannot come back with its old data.',
+    sentence: 'This member was removed from the cluster and cannot rejoin with its old data.',
   },
   {
     ...diskFull,
@@ -58,77 +59,80 @@ const rules: readonly Rule[] = [
   {
     kind: 'port-taken',
     pattern: /listen (?:tcp|unix) (\S+): bind: address already in use/,
-    sentence: 'etcd cannot listen on $1: another program uses that address.',
+    sentence: 'etcd cannot listen on $1: the address is already in use.',
   },
   {
     kind: 'bad-flags',
     pattern: /listen tcp (\S+): bind: cannot assign requested address/,
-    sentence: 'etcd cannot listen on $1: this machine has no such address.',
+    sentence: 'etcd cannot listen on $1: the address does not belong to this machine.',
   },
   {
     kind: 'bad-flags',
     pattern: /listen tcp (\S+): bind: permission denied/,
-    sentence: 'etcd cannot listen on $1: that port needs more privileges.',
+    sentence: 'etcd cannot listen on $1: permission denied for that port.',
   },
   {
     kind: 'newer-data',
     pattern:
       /invalid downgrade; server version is lower than determined cluster version.*current-server-version=(\S+) determined-cluster-version=(\S+)/,
-    sentence: 'The data was written by etcd $2 and cannot be used by etcd $1; run the newer etcd.',
+    sentence: 'The data was written by etcd $2, and etcd $1 cannot use it. Run the newer version.',
   },
   {
     kind: 'member-mismatch',
     pattern: /member (\S+) has already been bootstrapped/,
-    sentence:
-      'The cluster knows this member ($1) as one that has data, but the data is not here any more.',
+    sentence: 'This member ($1) was already bootstrapped, but its data is missing.',
   },
   {
     kind: 'member-mismatch',
     pattern:
       /error validating peerURLs|member count is unequal|unmatched member while checking PeerURLs|couldn't find local name|has different advertised URLs|incompatible with current running cluster|--initial-cluster (?:has|must)/,
-    sentence: "The cluster's member list is not the one this member was told to join.",
+    sentence: "The cluster's member list does not match the one that this member was started with.",
   },
   {
     kind: 'peers-unreachable',
     pattern: /cannot fetch cluster info from peer urls/,
     sentence:
-      'No member of the cluster to join answers this one. With TLS they may refuse its certificate: their etcd.log says so.',
+      'This member cannot reach any member of the cluster it is joining. With TLS, they may be ' +
+      'rejecting its certificate: check their etcd.log.',
   },
   {
     kind: 'data-dir-permissions',
     pattern:
       /(?:data directory|member directory|member\/|WAL directory|\.touch|failed to list data).*(?:permission denied|read-only file system|operation not permitted)/,
-    sentence: 'etcd may not read or write its data dir; it must belong to the user etcd runs as.',
+    sentence:
+      'etcd cannot read or write its data directory. The directory must belong to the user ' +
+      'that runs etcd.',
   },
   {
     kind: 'corrupt-data',
     pattern: /tocommit\(\d+\) is out of range \[lastIndex/,
-    sentence: 'The cluster counts on entries of this member that its disk no longer has.',
+    sentence: "This member's disk is missing Raft entries that it had already acknowledged.",
   },
   {
     kind: 'corrupt-data',
     pattern: /initial corrupt|found data inconsistency/,
-    sentence:
-      'The data of this member differs from that of its peers, so etcd refuses to serve it.',
+    sentence: "This member's data differs from its peers' data, so etcd refuses to serve it.",
     isRefuted: isDisputed,
   },
   {
     kind: 'disputed-data',
     pattern: /initial corrupt|found data inconsistency/,
     sentence:
-      'The data of this member differs from that of another one that runs, and nobody knows yet which is damaged: etcd starts without that comparison, and e2d compares all members once they serve.',
+      "This member's data differs from that of another running member, and it is not yet known " +
+      'which is corrupt. etcd will start without its corruption check, and e2d will compare ' +
+      'all members once they are serving.',
   },
   {
     kind: 'corrupt-data',
     pattern:
       /invalid database|failed to recover v3 backend|failed to open database|raised in go\.etcd\.io\/bbolt|freepages: |page \d+ already freed|invalid page type|assertion failed: Page/i,
-    sentence: 'The database of this member (member/snap/db) is damaged and etcd cannot open it.',
+    sentence: "This member's database (member/snap/db) is damaged, and etcd cannot open it.",
   },
   {
     kind: 'corrupt-data',
     pattern:
       /crc mismatch|max entry size limit exceeded|cannot use none as id|: wal: |: snap: |unexpected committed entry index/,
-    sentence: 'The log of this member (member/wal) is damaged and etcd cannot use it.',
+    sentence: "This member's WAL (member/wal) is damaged, and etcd cannot use it.",
   },
   {
     kind: 'bad-flags',
@@ -138,22 +142,22 @@ const rules: readonly Rule[] = [
   {
     kind: 'bad-flags',
     pattern: /flag needs an argument: (\S+)/,
-    sentence: 'etcd is given no value for its flag $1.',
+    sentence: 'The etcd flag $1 needs a value.',
   },
   {
     kind: 'bad-flags',
     pattern: /^invalid (?:boolean )?value "([^"]*)" for (?:flag )?-?(\S+):/,
-    sentence: 'etcd does not take "$1" for --$2.',
+    sentence: 'etcd rejected the value "$1" for --$2.',
   },
   {
     kind: 'bad-flags',
     pattern: /(?:open (\S+): (?:no such file|permission denied))/,
-    sentence: 'etcd cannot read $1, which its flags name.',
+    sentence: 'etcd cannot read the file $1, which is set in its flags.',
   },
   {
     kind: 'bad-flags',
     pattern: /(error parsing \S+: .+|tls: .+|.*conflicting environment variable.*)/,
-    sentence: 'etcd does not accept its settings: $1.',
+    sentence: 'etcd rejected its configuration: $1.',
   },
 ];
 
@@ -185,7 +189,7 @@ export function classifyExit(
   const reason = reasonOfExit(exit, logTail);
   const isEnded = reason.kind === 'killed' || reason.kind === 'stopped';
   if (!exit.hang || !isEnded) return reason;
-  const sentence = `e2d ended etcd, which hung: ${exit.hang}.`;
+  const sentence = `e2d killed etcd because it was unresponsive: ${exit.hang}.`;
   return { kind: 'killed', sentence, evidence: null };
 }
 
@@ -206,7 +210,7 @@ function reasonOfExit(
       ? 'It logged no error that e2d recognizes. See etcd.log in the state directory.'
       : `Its last error: ${evidence.replace(/\.$/, '')}.`;
   if (unknown && !words.some(({ fatal }) => fatal)) {
-    const cause = 'most likely killed by an operator or for lack of memory';
+    const cause = 'most likely killed by an operator or the OOM killer';
     return { kind: 'killed', sentence: `etcd exited, ${cause}. ${quote}`, evidence };
   }
   const how = code === null ? '' : ` with exit code ${code}`;
@@ -245,10 +249,10 @@ function shortened(text: string): string {
 }
 
 function killed(signal: string): LoggedExitReason {
-  const sentence = `etcd was killed by ${signal}: by a person, or for lack of memory.`;
+  const sentence = `etcd was killed by ${signal}, probably by an operator or the OOM killer.`;
   return { kind: 'killed', sentence, evidence: null };
 }
 
 function stopped(): LoggedExitReason {
-  return { kind: 'stopped', sentence: 'etcd was told to stop and did.', evidence: null };
+  return { kind: 'stopped', sentence: 'etcd stopped on request.', evidence: null };
 }

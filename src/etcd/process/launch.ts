@@ -122,9 +122,9 @@ async function started(child: ChildProcess, exe: string): Promise<ProcessIdentit
 }
 
 function startFailure(exe: string, cause: unknown): E2dError {
-  return new E2dError(`etcd (${exe}) could not be started: ${textOf(cause)}.`, {
+  return new E2dError(`Cannot start etcd (${exe}): ${textOf(cause)}.`, {
     code: 'E2D_ETCD_START',
-    remedy: 'Check that the program is there, is executable and is built for this machine.',
+    remedy: 'Check that the binary exists, is executable and is built for this architecture.',
     cause,
   });
 }

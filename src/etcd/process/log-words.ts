@@ -14,7 +14,7 @@ const logLine = z.looseObject({ level: z.string(), msg: z.string(), error: z.str
 const differenceLine = z.object({ 'remote-peer-hash': z.number() });
 
 /** Warnings and errors after which etcd exits. All others are routine. */
-const farewells = new Set([
+const fatalMessages = new Set([
   'bootstrap failed',
   'failed to start',
   'failed to start etcd',
@@ -73,7 +73,7 @@ function errorOf(line: string): ExitLogLine | null {
   if (!parsed.success) return null;
   const { level, msg, error } = parsed.data;
   const fatal = fatalLevels.has(level);
-  if (!fatal && level !== 'error' && !farewells.has(msg)) return null;
+  if (!fatal && level !== 'error' && !fatalMessages.has(msg)) return null;
   return { text: (error === undefined ? msg : `${msg}: ${error}`).slice(0, maxTextLength), fatal };
 }
 
@@ -115,7 +115,7 @@ function wordOf(line: string): ExitLogLine | null {
   if (!parsed.success) return null;
   const { level, msg, error, ...fields } = parsed.data;
   const fatal = fatalLevels.has(level);
-  if (!fatal && !farewells.has(msg)) return null;
+  if (!fatal && !fatalMessages.has(msg)) return null;
   const others = Object.entries(fields)
     .filter(([name]) => !['ts', 'caller', 'stacktrace', 'logger'].includes(name))
     .map(([name, value]) => `${name}=${valueText(value)}`);

@@ -26,7 +26,7 @@ export async function occupiedAddress(listenUrls: readonly string[]): Promise<st
     const address = hostname.replace(/^\[|\]$/g, '');
     const holder = listeners.find((one) => one.port === Number(port) && covers(one, address));
     if (holder === undefined || !(await isRefused(address, Number(port)))) continue;
-    return `${host} is taken by ${await nameOf(holder)}`;
+    return `${host} is in use by ${await nameOf(holder)}`;
   }
   return null;
 }
@@ -91,5 +91,5 @@ async function nameOf({ inode }: Listener): Promise<string> {
     return `process ${pid} (${program})${who}`;
   }
   // The kernel hides the processes of other users.
-  return 'another program (as root, "ss -ltnp" names it)';
+  return 'another process (run "ss -ltnp" as root to identify it)';
 }

@@ -97,9 +97,9 @@ export class RunningEtcd {
     await this.#signal('SIGKILL');
     const killed = await this.#exitWithin(killedWithinMs);
     if (killed !== null) return killed;
-    throw new E2dError(`etcd (process ${this.pid}) does not end, not even by SIGKILL.`, {
+    throw new E2dError(`etcd (process ${this.pid}) did not exit, even after SIGKILL.`, {
       code: 'E2D_ETCD_STUCK',
-      remedy: 'It is most likely waiting for a disk that does not answer; look at the kernel log.',
+      remedy: 'It is probably blocked on an unresponsive disk. Check the kernel log.',
     });
   }
 

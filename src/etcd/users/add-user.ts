@@ -21,10 +21,10 @@ export async function addUser(
 ): Promise<void> {
   const range = prefixRange(prefix);
   const roles = await admin.rolesOf(user, bounds);
-  if (roles !== null && roles.length > 0) throw exists(`The user ${quoted(user)} exists already`);
+  if (roles !== null && roles.length > 0) throw exists(`The user ${quoted(user)} already exists`);
   const permissions = await admin.permissionsOf(user, bounds);
   if (!(permissions ?? []).every((one) => isThis(one, range))) {
-    throw exists(`There is a role ${quoted(user)} already that may do something else`);
+    throw exists(`The role ${quoted(user)} already exists with different permissions`);
   }
   if (permissions === null) await admin.addRole(user, bounds);
   await admin.permit(user, { kind: 'readwrite', ...range }, bounds);
@@ -43,6 +43,7 @@ function quoted(user: string): string {
 function exists(sentence: string): E2dError {
   return new E2dError(`${sentence}.`, {
     code: 'E2D_USER_EXISTS',
-    remedy: 'Nothing was changed; "etcdctl user get" and "etcdctl role get" tell what it may do.',
+    remedy:
+      'Nothing was changed. Run "etcdctl user get" and "etcdctl role get" to see the permissions.',
   });
 }

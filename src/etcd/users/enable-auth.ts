@@ -47,7 +47,7 @@ export async function enableAuth(request: EnableAuth): Promise<EnabledAuth> {
   const e2dUsers = [...new Set([ownUser, ...told, ...moreUsers])].sort();
   await ensureUsers({ admin, e2dUsers, bounds, onStep });
   if (!wasEnabled) {
-    onStep('having etcd answer its users only');
+    onStep('enabling authentication');
     await admin.enable(bounds);
   }
   await endpoint.get(accessCheckKey, bounds);
@@ -76,14 +76,17 @@ async function dangers(
 
 function unregisteredUserMessage({ name, id }: Member): string {
   const who = name === '' ? id : name;
-  return `The e2d of member ${who} has not told which certificate it shows, or not proven it: it would be locked out. Have it run there, or name the CN with --e2d-user.`;
+  return (
+    `The e2d of member ${who} has not registered a verified client certificate, so it would be ` +
+    'locked out. Start e2d there, or pass its CN with --e2d-user.'
+  );
 }
 
 function unusableUserNames(users: readonly string[]): readonly string[] {
   return [...new Set(users)].flatMap((user) => {
-    if (user === '') return ['A certificate of e2d has no CN, so that its e2d would be nobody.'];
+    if (user === '') return ['An e2d certificate has no CN, so etcd cannot map it to a user.'];
     if (user !== rootUser) return [];
-    return [`A certificate of e2d has the CN ${rootUser}, which is kept for people.`];
+    return [`An e2d certificate has the CN ${rootUser}, which is reserved for operators.`];
   });
 }
 
@@ -97,7 +100,7 @@ async function anonymousAccessProblems(
 ): Promise<readonly string[]> {
   if (clientUrls.length === 0) return [`Member ${name} has not started.`];
   const plain = clientUrls.find((url) => !url.startsWith('https:'));
-  if (plain !== undefined) return [`Member ${name} serves clients without TLS, at ${plain}.`];
+  if (plain !== undefined) return [`Member ${name} serves clients without TLS at ${plain}.`];
   const seen = await Promise.all(
     clientUrls.map(async (url) => ({
       url,
@@ -107,15 +110,22 @@ async function anonymousAccessProblems(
     })),
   );
   return seen.flatMap(({ url, isAwake, isOpen, hasGateway }) => {
-    if (isOpen) return [`Member ${name} asks for no certificate at ${url}.`];
+    if (isOpen) return [`Member ${name} does not require a client certificate at ${url}.`];
     if (hasGateway) return [jsonGatewayMessage(name, url)];
     if (isAwake) return [];
-    return [`Member ${name} does not answer at ${url}, so that it is not seen whom it lets in.`];
+    return [
+      `Member ${name} is unreachable at ${url}, so e2d cannot check that it requires client ` +
+        'certificates.',
+    ];
   });
 }
 
 function jsonGatewayMessage(name: string, url: string): string {
-  return `Member ${name} answers JSON at ${url}, and would lend the rights of its own certificate to those without a CN: start its etcd again, without --enable-grpc-gateway among the --etcd-extra-args.`;
+  return (
+    `Member ${name} serves the JSON gateway at ${url}, which would give clients without a CN ` +
+    "the permissions of the member's own certificate. Restart its etcd without " +
+    '--enable-grpc-gateway in --etcd-extra-args.'
+  );
 }
 
 /** A refusal from etcd also counts as an answer. */
@@ -133,8 +143,8 @@ async function answers(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<boo
 
 function refuse(problems: readonly string[]): void {
   if (problems.length === 0) return;
-  throw new E2dError(`Users are not demanded yet, and nothing was changed. ${problems.join(' ')}`, {
+  throw new E2dError(`Cannot enable authentication. Nothing was changed. ${problems.join(' ')}`, {
     code: 'E2D_AUTH_UNSAFE',
-    remedy: 'docs/users.md tells what must be so first; then run it again.',
+    remedy: 'See docs/users.md for the prerequisites, then run the command again.',
   });
 }

@@ -36,7 +36,10 @@ export async function ensureUsers(request: Reconciling): Promise<void> {
   );
   const complete = [root, ...others].every((roles) => roles?.includes(rootRole) === true);
   if (complete && others.every((roles) => roles?.includes(e2dRole) === true)) return;
-  throw new EtcdFault('unexpected-answer', 'etcd took the users, but does not show their roles.');
+  throw new EtcdFault(
+    'unexpected-answer',
+    'etcd accepted the users, but does not list their roles.',
+  );
 }
 
 async function ensureRole(
@@ -50,7 +53,7 @@ async function ensureRole(
     await admin.addRole(role, bounds).catch(ignoreAlreadyExists);
   }
   if (range === null || known?.some((one) => isReadWrite(one, range))) return;
-  onStep(`letting the role ${role} read and write the keys that begin with ${range.key}`);
+  onStep(`granting the role ${role} read and write access to the prefix ${range.key}`);
   await admin.permit(role, { kind: 'readwrite', ...range }, bounds);
 }
 
@@ -66,7 +69,7 @@ async function ensureUser(
   }
   for (const role of roles) {
     if (known?.includes(role)) continue;
-    onStep(`giving the user ${user} the role ${role}`);
+    onStep(`granting the role ${role} to the user ${user}`);
     await admin.grant(user, role, bounds);
   }
 }

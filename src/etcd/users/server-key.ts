@@ -29,20 +29,20 @@ export async function serverKeyOf(
     key,
     ...named,
   });
-  const stop = () => socket.destroy(new Error('it takes too long'));
+  const stop = () => socket.destroy(new Error('the TLS handshake timed out'));
   bounds.addEventListener('abort', stop, { once: true });
   try {
     return await new Promise<KeyObject>((resolve, reject) => {
       socket.on('error', reject);
       socket.on('secureConnect', () => {
         const shown = socket.getPeerX509Certificate();
-        if (shown === undefined) reject(new Error('it shows no certificate'));
+        if (shown === undefined) reject(new Error('the server presented no certificate'));
         else resolve(shown.publicKey);
       });
     });
   } catch (problem) {
     const code = hasExpired(bounds) ? 'deadline' : 'unavailable';
-    throw new EtcdFault(code, `${url}: its certificate cannot be seen.`, problem);
+    throw new EtcdFault(code, `${url}: cannot get the server certificate.`, problem);
   } finally {
     bounds.removeEventListener('abort', stop);
     socket.destroy();
