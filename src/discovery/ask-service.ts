@@ -39,7 +39,7 @@ export interface Asked<T> {
 export async function requestJson<T>(url: string, asked: Asked<T>): Promise<T> {
   const answer = await requestJsonOrNull(url, asked);
   if (answer !== null) return answer;
-  throw unusable(`${asked.service} answers 404.`);
+  throw unusable(`${asked.service} returned HTTP 404.`);
 }
 
 /** Like `requestJson`, but resolves to null for a 404. */
@@ -49,20 +49,20 @@ export async function requestJsonOrNull<T>(url: string, asked: Asked<T>): Promis
   if (status >= 200 && status < 300) {
     const answer = schema.safeParse(jsonOrNull(text));
     if (answer.success) return answer.data;
-    throw unusable(`${service} answers something else than it documents.`, {
+    throw unusable(`${service} returned an unexpected response.`, {
       cause: answer.error,
     });
   }
   if (status === 429 || asked.isRateLimitError?.(jsonOrNull(text))) {
-    throw unusable(`${service} answers ${status}: its rate limit is exceeded.`, {
+    throw unusable(`${service} returned HTTP ${status}: rate limit exceeded.`, {
       remedy: 'e2d retries automatically. If this continues, check what else uses this API.',
     });
   }
   if (status === 401 || status === 403 || status === deniedStatus) {
-    throw unusable(`${service} answers ${status}.`, { remedy: whenDenied });
+    throw unusable(`${service} returned HTTP ${status}.`, { remedy: whenDenied });
   }
   if (status === 404) return null;
-  throw unusable(`${service} answers ${status}.`);
+  throw unusable(`${service} returned HTTP ${status}.`);
 }
 
 /** By server. They are shared because several loops of one node poll the same server. */
@@ -119,7 +119,7 @@ export function send(
         answer.on('data', (chunk: Buffer) => {
           bytes += chunk.length;
           if (bytes > mostBytes)
-            answer.destroy(new Error(`the answer is longer than ${mostBytes} bytes`));
+            answer.destroy(new Error(`the response is larger than ${mostBytes} bytes`));
           else chunks.push(chunk);
         });
         answer.on('end', () => {

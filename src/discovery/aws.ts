@@ -80,9 +80,9 @@ async function groupFilter(
   const { AutoScalingInstances: own = [] } = await client.send(ask, { abortSignal });
   const group = own[0]?.AutoScalingGroupName;
   if (group === undefined) {
-    throw new E2dError(`Instance ${instanceId} is in no auto-scaling group.`, {
+    throw new E2dError(`Instance ${instanceId} is not in an Auto Scaling group.`, {
       code: 'E2D_DISCOVERY',
-      remedy: 'Put it into one, or find the others by --peer-discovery ec2-tags:KEY=VALUE.',
+      remedy: 'Add it to one, or use --peer-discovery ec2-tags:KEY=VALUE.',
     });
   }
   const ids: string[] = [];
@@ -184,26 +184,23 @@ async function fromMetadata(what: string): Promise<string> {
     }),
   );
   if (status !== 200) {
-    const reason = status === 0 ? text : `it answers ${status}`;
-    const sentence = `the metadata service of this instance does not answer, or is switched off (${reason})`;
+    const reason = status === 0 ? text : `HTTP ${status}`;
+    const sentence = `the instance metadata service is unreachable or disabled (${reason})`;
     throw new Error(sentence);
   }
   const told = text.trim();
   if (/^[\w-]{1,64}$/.test(told)) return told;
-  throw new Error(`the metadata service tells something else than the ${what} of this instance`);
+  throw new Error(`the instance metadata service returned an invalid ${what}`);
 }
 
 /** Remedies, by the name that AWS or its SDK gives the error. */
 const remedies: readonly (readonly [RegExp, string])[] = [
-  [
-    /RequestExpired|ExpiredToken/,
-    'Renew the AWS credentials of e2d, or set the clock of this machine.',
-  ],
+  [/RequestExpired|ExpiredToken/, "Renew e2d's AWS credentials, or correct this machine's clock."],
   [
     /CredentialsProvider/,
-    'Give e2d AWS credentials, by a profile, by variables or by the role of the instance.',
+    'Provide AWS credentials through a profile, environment variables or an instance role.',
   ],
-  [/^403 /, 'Let the role of this instance, or the user, describe instances and groups.'],
+  [/^403 /, 'Allow the IAM role or user to describe instances and Auto Scaling groups.'],
 ];
 
 function explained(problem: unknown): E2dError {
@@ -211,7 +208,7 @@ function explained(problem: unknown): E2dError {
   const reason = reasonOf(problem);
   const [, remedy = 'e2d retries automatically.'] =
     remedies.find(([what]) => what.test(reason)) ?? [];
-  return new E2dError(`AWS does not tell (${reason}).`, { code: 'E2D_DISCOVERY', remedy });
+  return new E2dError(`The AWS request failed (${reason}).`, { code: 'E2D_DISCOVERY', remedy });
 }
 
 /** Runs `work` with time and response size limits, and then destroys the clients. */

@@ -38,7 +38,7 @@ export function byInterfaceTags(argument: string, { metadata, management }: Azur
   return async (signal) => {
     const here = <T>(path: string, schema: z.ZodType<T>, deniedStatus?: number) =>
       requestJson(`${metadata}/metadata/${path}`, {
-        service: 'The metadata service of Azure',
+        service: 'The Azure metadata service',
         schema,
         headers: { metadata: 'true' },
         whenDenied:
@@ -63,7 +63,7 @@ export function byInterfaceTags(argument: string, { metadata, management }: Azur
         service: 'Azure',
         schema: pageSchema,
         headers: { authorization: `Bearer ${token}` },
-        whenDenied: 'Give the managed identity of this machine the role Reader.',
+        whenDenied: "Assign the Reader role to this machine's managed identity.",
         signal,
       });
       for (const { tags: its, properties } of page.value) {

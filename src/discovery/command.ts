@@ -31,21 +31,21 @@ export function byCommand(command: string): FindPeers {
       signal.throwIfAborted();
     }
     if (found.length > 0 || lines.every((line) => line.trim() === '')) return found;
-    throw unusable('prints only names that nobody has');
+    throw unusable('printed only host names that do not exist');
   };
 }
 
 /** A name that no longer exists is skipped. A failed lookup throws, as it may hide a peer (S1). */
 async function addressesOf(word: string, line: number): Promise<readonly string[]> {
   const { host, port } = parseAddress(word) ?? {};
-  if (!host) throw unusable(`prints something that is no address, in line ${line}`);
+  if (!host) throw unusable(`printed an invalid address on line ${line}`);
   if (isIP(host) !== 0) return [word];
   try {
     const found = await lookup(host, { all: true });
     return found.map(({ address }) => (port == null ? address : hostPort(address, port)));
   } catch (problem) {
     if (problem instanceof Error && 'code' in problem && problem.code === 'ENOTFOUND') return [];
-    throw unusable(`prints a name in line ${line} that cannot be looked up now`);
+    throw unusable(`printed a host name on line ${line} whose DNS lookup failed`);
   }
 }
 
@@ -66,17 +66,17 @@ function outputOf(command: string, stopped: AbortSignal): Promise<string> {
     let bytes = 0;
     child.stdout.on('data', (chunk: Buffer) => {
       bytes += chunk.length;
-      if (bytes > mostBytes) cutShort(`prints more than ${mostBytes} bytes`);
+      if (bytes > mostBytes) cutShort(`printed more than ${mostBytes} bytes`);
       else chunks.push(chunk);
     });
-    const late = () => cutShort(`has not ended within ${timeoutMs / 1000} s`);
+    const late = () => cutShort(`did not finish within ${timeoutMs / 1000} s`);
     if (signal.aborted) late();
     signal.addEventListener('abort', late, { once: true });
-    child.on('error', () => reject(unusable('cannot be run: there is no shell')));
+    child.on('error', () => reject(unusable('cannot run because no shell could be started')));
     child.on('close', (code, by) => {
       signal.removeEventListener('abort', late);
       if (code === 0) resolve(Buffer.concat(chunks).toString());
-      else reject(unusable(`ended with ${by ?? code}`));
+      else reject(unusable(`exited with ${by ?? code}`));
     });
   });
 }
@@ -95,6 +95,6 @@ function killProcessGroup({ pid, stdout }: ChildProcess): void {
 function unusable(problem: string): E2dError {
   return new E2dError(`The command ${problem}.`, {
     code: 'E2D_DISCOVERY',
-    remedy: 'Run it by hand as the user of e2d: it says more there.',
+    remedy: 'Run it manually as the e2d user to see its error output.',
   });
 }

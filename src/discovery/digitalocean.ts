@@ -58,18 +58,18 @@ export function byDropletTags(
 
 async function ownTags(metadata: string, signal: AbortSignal): Promise<readonly string[]> {
   const { tags = [] } = await requestJson(`${metadata}/metadata/v1.json`, {
-    service: 'The metadata service of DigitalOcean',
+    service: 'The DigitalOcean metadata service',
     schema: dropletSchema,
     headers: {},
-    whenDenied: 'Name a tag: --peer-discovery do-tags:TAG.',
+    whenDenied: 'Specify a tag with --peer-discovery do-tags:TAG.',
     signal,
   });
   const own = tags.filter((tag) => tag.startsWith(ownPrefix));
   // Without a tag the API would list all droplets of the account.
   if (own.length > 0) return own;
-  throw new E2dError(`This droplet has no tag that begins with ${ownPrefix}.`, {
+  throw new E2dError(`This droplet has no tag that starts with ${ownPrefix}.`, {
     code: 'E2D_DISCOVERY',
-    remedy: 'Give all droplets of the cluster one, or name a tag: --peer-discovery do-tags:TAG.',
+    remedy: 'Add such a tag to every droplet in the cluster, or use --peer-discovery do-tags:TAG.',
   });
 }
 
@@ -78,7 +78,7 @@ function pageAt(url: string, token: string | null, signal: AbortSignal) {
     service: 'DigitalOcean',
     schema: pageSchema,
     headers: { authorization: `Bearer ${token ?? ''}` },
-    whenDenied: 'Give a token that may read droplets, with --do-access-token.',
+    whenDenied: 'Set --do-access-token to a token that can read droplets.',
     intervalMs,
     signal,
   });

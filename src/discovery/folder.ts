@@ -23,7 +23,8 @@ export function byFolder(folder: string, own: string): FindPeers {
       (found) => found.isDirectory(),
       () => false,
     );
-    if (!isThere) throw new Error(`there is no folder ${folder}: create it, or mount the share`);
+    if (!isThere)
+      throw new Error(`the directory ${folder} does not exist: create it, or mount the share`);
     const ownFile = join(folder, `${encodeURIComponent(own)}.node`);
     await writeFileAtomically(ownFile, `${own}\n`);
     // The share's clock sets all file times, so the machines' clocks do not matter (S21).

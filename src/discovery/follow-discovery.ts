@@ -73,7 +73,7 @@ class Source {
 
   constructor(method: DiscoveryMethod, parts: DiscoveryParts) {
     this.#method = method;
-    this.pending = `--peer-discovery ${method.name} has yet to tell where the others are`;
+    this.pending = `--peer-discovery ${method.name} has not returned a result yet`;
     this.#parts = parts;
   }
 
@@ -84,7 +84,7 @@ class Source {
     try {
       this.#find ??= await finderOf(this.#method, access);
       const found = (await this.#find(signal)).map((one, at) => this.#withPort(one, at)).sort();
-      const finding = `${name} finds ${found.length === 0 ? 'nobody' : found.join(', ')}.`;
+      const finding = `${name} found ${found.length === 0 ? 'no peers' : found.join(', ')}.`;
       if (finding !== this.#finding) log.info(finding);
       this.#finding = finding;
       this.found = found;
@@ -95,7 +95,7 @@ class Source {
       return isComplete() ? pauses.otherwiseMs : pauses.whileMissingMs;
     } catch (error) {
       signal.throwIfAborted();
-      const problem = `--peer-discovery ${name} cannot tell where the others are: ${textWithRemedy(error)}`;
+      const problem = `--peer-discovery ${name} failed: ${textWithRemedy(error)}`;
       if (problem !== this.problem) log.warn(problem);
       this.problem = problem;
       this.#finding = null;
@@ -115,7 +115,8 @@ class Source {
     const astray =
       other === undefined
         ? null
-        : `${this.#method.name} names this machine as ${other}, but it tells the others ${told}: --host can say which is right`;
+        : `${this.#method.name} lists this machine as ${other}, but the node advertises ` +
+          `${told}: set the correct address with --host`;
     if (astray !== null && astray !== this.astray) log.warn(`${astray}.`);
     this.astray = astray;
   }
@@ -123,7 +124,7 @@ class Source {
   /** An invalid address may contain a secret, so the error does not quote it (S20). */
   #withPort(address: string, at: number): string {
     const { host, port } = parseAddress(address) ?? {};
-    if (!host) throw new Error(`number ${at + 1} of what it names is no address`);
+    if (!host) throw new Error(`result ${at + 1} is not a valid address`);
     return hostPort(host, port ?? this.#parts.port);
   }
 }

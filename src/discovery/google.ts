@@ -51,10 +51,10 @@ export function byInstanceLabels(
   return async (signal) => {
     const here = <T>(what: string, schema: z.ZodType<T>, deniedStatus?: number) =>
       requestJson(`${metadata}/computeMetadata/v1/${what}`, {
-        service: 'The metadata server of Google Cloud',
+        service: 'The Google Cloud metadata server',
         schema,
         headers: { 'metadata-flavor': 'Google' },
-        whenDenied: 'Give this instance a service account.',
+        whenDenied: 'Attach a service account to this instance.',
         deniedStatus,
         signal,
       });
@@ -77,7 +77,8 @@ export function byInstanceLabels(
           schema: pageSchema,
           headers: { authorization: `Bearer ${token}` },
           whenDenied:
-            'Give the service account of this instance the role Compute Viewer, and the instance the scope compute.readonly.',
+            "Grant the Compute Viewer role to this instance's service account, and give the " +
+            'instance the compute.readonly scope.',
           isRateLimitError,
           signal,
         },
@@ -102,7 +103,7 @@ function isRateLimitError(body: unknown): boolean {
 
 /** The instances in an unreachable zone would be missing from the list (S1). */
 function unreachableZoneError(zone: string): E2dError {
-  return new E2dError(`Compute Engine cannot tell of the instances in ${zone} now.`, {
+  return new E2dError(`Compute Engine cannot list the instances in ${zone} right now.`, {
     code: 'E2D_DISCOVERY',
     remedy: 'e2d retries automatically.',
   });

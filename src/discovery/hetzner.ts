@@ -43,7 +43,7 @@ export function byServerLabels(
           service: 'Hetzner Cloud',
           schema: pageSchema,
           headers: { authorization: `Bearer ${token ?? ''}` },
-          whenDenied: 'Give e2d a token that may read servers, in the variable HCLOUD_TOKEN.',
+          whenDenied: 'Set HCLOUD_TOKEN to a token that can read servers.',
           intervalMs,
           signal,
         },

@@ -106,7 +106,7 @@ function parsed(text: string): z.infer<typeof fileSchema> {
   const file = fileSchema.safeParse(document.toJS({ maxAliasCount: 0 }));
   if (file.success) return file.data;
   const [issue] = file.error.issues;
-  throw new Error(`${issue?.path.join('.')} is missing or odd`);
+  throw new Error(`${issue?.path.join('.')} is missing or invalid`);
 }
 
 function found<T extends { readonly name: string }>(
@@ -116,12 +116,12 @@ function found<T extends { readonly name: string }>(
 ): T {
   const entry = entries.find((one) => one.name === name);
   if (entry !== undefined) return entry;
-  throw unusable(`the kubeconfig ${path} names "${name}", and does not say what that is`);
+  throw unusable(`the kubeconfig ${path} refers to "${name}" but does not define it`);
 }
 
 function unusable(problem: string): E2dError {
-  return new E2dError(`No Kubernetes API is known here: ${problem}.`, {
+  return new E2dError(`Cannot find the Kubernetes API: ${problem}.`, {
     code: 'E2D_DISCOVERY',
-    remedy: 'Run e2d in a pod with a service account, or name a kubeconfig in KUBECONFIG.',
+    remedy: 'Run e2d in a pod with a service account, or set KUBECONFIG.',
   });
 }

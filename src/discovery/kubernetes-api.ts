@@ -34,8 +34,9 @@ export async function kubernetesApi(
     headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
     whenDenied:
       place.env['KUBERNETES_SERVICE_HOST'] === undefined
-        ? `Name a kubeconfig whose user has a token or certificate, and may ${may}: programs that fetch a token are not run.`
-        : `Give the service account of this pod a role that may ${may}.`,
+        ? `Use a kubeconfig whose user has a token or certificate and can ${may}. Credential ` +
+          'plugins are not supported.'
+        : `Give this pod's service account a role that can ${may}.`,
     tls,
     signal,
   };

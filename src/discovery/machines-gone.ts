@@ -22,12 +22,16 @@ export async function awaitMachinesGone(
     } catch (error) {
       signal.throwIfAborted();
       const reason = textOf(error).replace(/\.$/, '');
-      const problem = `The cloud does not tell what became of ${machines.join(', ')}: ${reason}.`;
+      const problem =
+        `Cannot get the state of ${machines.join(', ')} from the cloud provider: ` + `${reason}.`;
       if (problem !== told) log.warn(problem);
       told = problem;
     }
     await pause(lookEveryMs, clock, signal);
   }
-  log.info({ rule: 'S2' }, `Gone for good, by the word of their cloud: ${machines.join(', ')}.`);
+  log.info(
+    { rule: 'S2' },
+    `The cloud provider reports these machines as terminated: ${machines.join(', ')}.`,
+  );
   return null;
 }

@@ -50,11 +50,10 @@ export async function findOwnAddress({
   if (!isAwaited) return null;
   const reasons = answers.flatMap((one, index) => {
     const source = sources[index];
-    const isKnownSnapshotMissing =
-      one.status === 'rejected' && source !== undefined && hasTwoNetworks(source);
-    return isKnownSnapshotMissing ? textWithRemedy(one.reason) : [];
+    const isRelevant = one.status === 'rejected' && source !== undefined && hasTwoNetworks(source);
+    return isRelevant ? textWithRemedy(one.reason) : [];
   });
-  throw ownAddressUnknownError(reasons[0] ?? `it finds none of ${own.join(', ')}.`);
+  throw ownAddressUnknownError(reasons[0] ?? `Discovery lists none of ${own.join(', ')}.`);
 }
 
 function hasTwoNetworks({ name }: DiscoveryMethod): boolean {
@@ -62,7 +61,9 @@ function hasTwoNetworks({ name }: DiscoveryMethod): boolean {
 }
 
 function ownAddressUnknownError(problem: string): E2dError {
-  const sentence = `--peer-discovery does not tell at which of its addresses the others look for this machine; --host can say it: ${problem}`;
+  const sentence =
+    "Cannot determine this machine's address from --peer-discovery (set it with --host): " +
+    `${problem}`;
   return new E2dError(sentence, { code: 'E2D_NOT_READY' });
 }
 

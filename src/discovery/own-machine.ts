@@ -71,15 +71,18 @@ export class OwnMachine {
   async #look(): Promise<number> {
     try {
       const place = await this.#ask();
-      if (place.machine === undefined) throw new Error('it names no instance');
+      if (place.machine === undefined) throw new Error('the response has no instance ID');
       this.place = place;
-      if (this.#problem !== null) this.#log.info(`The cloud says that this is ${place.machine}.`);
+      if (this.#problem !== null)
+        this.#log.info(`The cloud provider identifies this machine as ${place.machine}.`);
       this.#problem = null;
       this.stop();
     } catch (error) {
       const problem = textOf(error);
       if (this.#problem === null)
-        this.#log.warn(`The cloud does not tell which machine this is: ${problem}.`);
+        this.#log.warn(
+          `Cannot get this machine's instance ID from the cloud provider: ${problem}.`,
+        );
       this.#problem = problem;
     }
     this.#asked += 1;
@@ -90,7 +93,8 @@ export class OwnMachine {
   warnings(): readonly string[] {
     if (this.#problem === null) return [];
     return [
-      `the cloud does not tell which machine this is (${this.#problem}): if all machines are lost, new ones do not restore the cluster by themselves`,
+      `cannot get this machine's instance ID from the cloud provider (${this.#problem}): if ` +
+        'all machines are lost, their replacements will not restore the cluster automatically',
     ];
   }
 }

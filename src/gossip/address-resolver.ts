@@ -36,13 +36,14 @@ export class AddressResolver {
   async resolve(text: string): Promise<SocketAddress[]> {
     const target = parseHostPort(text, this.#defaultPort);
     if (target === undefined) {
-      return this.#unresolved(text, 'it is not host:port');
+      return this.#unresolved(text, 'it is not in the form host:port');
     }
     const literal = canonicalIp(target.host);
     if (literal !== undefined) return [{ addr: literal, port: target.port }];
     try {
       const found = await this.#resolveHost(target.host);
-      if (found.length === 0) return this.#unresolved(text, 'the name has no address');
+      if (found.length === 0)
+        return this.#unresolved(text, 'the name does not resolve to an address');
       this.#problems.clear('unresolvedAddress', text);
       const unique = new Set(found.map((addr) => canonicalIp(addr) ?? addr));
       return [...unique].map((addr) => ({ addr, port: target.port }));
@@ -55,7 +56,7 @@ export class AddressResolver {
     this.#problems.report(
       'unresolvedAddress',
       text,
-      `gossip address ${text} cannot be used now: ${reason}`,
+      `cannot resolve gossip address ${text}: ${reason}`,
     );
     return [];
   }

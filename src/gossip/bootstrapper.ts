@@ -168,7 +168,8 @@ export class Bootstrapper {
     problems.report(
       'silentAddress',
       text,
-      `no node answers at gossip address ${text}: this one${own ? `, at ${formatAddress(own)},` : ''} goes on looking`,
+      `no node answers at gossip address ${text}; this ` +
+        `node${own ? ` (${formatAddress(own)})` : ''} keeps trying`,
     );
   }
 

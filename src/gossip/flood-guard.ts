@@ -63,7 +63,7 @@ export class FloodGuard {
     problems.report(
       'flooded',
       'packets',
-      'more packets arrive that cannot be read than this node looks at; the rest is dropped',
+      'too many unreadable gossip packets are arriving; the excess is dropped',
     );
   }
 }

@@ -50,12 +50,12 @@ export function checkedSettings(config: GossipConfig): GossipSettings {
   for (const { addr } of advertise === undefined ? [bind] : [bind, advertise]) {
     if (canonicalIp(addr) !== undefined) continue;
     throw badConfig(`the gossip address ${addr} is not an IP address`, {
-      remedy: 'resolve host names before they get here',
+      remedy: 'resolve the host name to an IP address first',
     });
   }
   if (isUnspecified((advertise ?? bind).addr)) {
-    throw badConfig(`others cannot reach a gossip node at ${(advertise ?? bind).addr}`, {
-      remedy: 'give an address to advertise',
+    throw badConfig(`peers cannot reach a gossip node at ${(advertise ?? bind).addr}`, {
+      remedy: 'set an advertise address',
     });
   }
   checkedMeta(config.meta ?? new Uint8Array(0));

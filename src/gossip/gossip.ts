@@ -71,7 +71,7 @@ class GossipNode implements Gossip {
 
   setMetadata(meta: Uint8Array): void {
     const { membership, table } = this.#parts;
-    if (this.#phase === 'new') throw notRunning('this gossip node is not started yet');
+    if (this.#phase === 'new') throw notRunning('this gossip node has not been started');
     if (this.#phase !== 'running') return;
     const checked = checkedMeta(meta);
     if (!sameBytes(checked, table.self.meta)) membership.announce({ meta: checked });

@@ -43,7 +43,7 @@ export function malformation(alive: Omit<Alive, 'type' | 'incarnation'>): string
     return `its address has ${alive.addr.length} bytes`;
   }
   if (!hasSaneVersions(alive.vsn))
-    return `its versions are ${[...alive.vsn].join(',') || 'missing'}`;
+    return `its protocol versions are invalid (${[...alive.vsn].join(',') || 'missing'})`;
   return undefined;
 }
 

@@ -240,7 +240,7 @@ export class Membership {
   #admits(alive: Alive): boolean {
     const { table, settings, problems } = this.#deps;
     if (table.size >= settings.maxNodes) {
-      const text = `more than ${settings.maxNodes} nodes are announced; new ones are ignored`;
+      const text = `gossip has reached its limit of ${settings.maxNodes} nodes; new nodes are ignored`;
       problems.report('tooManyNodes', table.self.name, text);
       return false;
     }
@@ -249,7 +249,11 @@ export class Membership {
       { name: alive.node, alive: true, vsn: alive.vsn },
     ]);
     if (conflict === undefined || !hasSaneVersions(alive.vsn)) return true;
-    problems.report('incompatibleVersions', alive.node, `ignored as a member: ${conflict}`);
+    problems.report(
+      'incompatibleVersions',
+      alive.node,
+      `ignored an incompatible node: ${conflict}`,
+    );
     return false;
   }
 
@@ -259,14 +263,14 @@ export class Membership {
         ? 'nowhere'
         : formatAddress({ addr: bytesToIp(at.addr) ?? '?', port: at.port });
     const message =
-      `two nodes are named ${alive.node}: one at ${where(known)}, another at ${where(alive)}; ` +
-      'the second is ignored until the first is gone, or each has a --name of its own';
+      `two nodes are named ${alive.node}, at ${where(known)} and at ${where(alive)}; the ` +
+      'second is ignored until the first is gone or each has a unique --name';
     this.#deps.problems.report('nameConflict', `${alive.node} ${where(alive)}`, message);
   }
 
   #reportMalformed(name: string, reason: string): void {
     const shown = JSON.stringify(name.slice(0, 64));
-    const message = `the announcement of node ${shown} is ignored: ${reason}`;
+    const message = `ignored the announcement of node ${shown}: ${reason}`;
     this.#deps.problems.report('malformedMember', name.slice(0, 64), message);
   }
 }

@@ -122,34 +122,31 @@ export function reportWireProblem(
   const where = formatAddress(from);
   switch (problem.code) {
     case 'undecryptable':
-      problems.report(
-        'wrongKey',
-        from.addr,
-        `${where} does not share our gossip key: what it sends is encrypted with another key`,
-      );
+      problems.report('wrongKey', from.addr, `${where} uses a different gossip key`);
       break;
     case 'not-encrypted':
       problems.report(
         'wrongKey',
         from.addr,
-        `${where} gossips without encryption, but this node has a gossip key`,
+        `${where} sends unencrypted gossip, but this node has a gossip key`,
       );
       break;
     case 'encryption-not-configured':
       problems.report(
         'wrongKey',
         from.addr,
-        `${where} gossips encrypted, but this node has no gossip key`,
+        `${where} sends encrypted gossip, but this node has no gossip key`,
       );
       break;
     case 'label-mismatch':
       problems.report(
         'otherPool',
         from.addr,
-        `${where} has another --gossip-label, or none, and counts as a node of another cluster`,
+        `${where} has a different --gossip-label, or none, and is treated as part of another ` +
+          'cluster',
       );
       break;
     default:
-      problems.report(code, from.addr, `ignored what ${where} sent: ${problem.detail}`);
+      problems.report(code, from.addr, `ignored a gossip message from ${where}: ${problem.detail}`);
   }
 }

@@ -157,7 +157,9 @@ export class Probe {
     const { name } = this.#target;
     if (this.#tcpAnswered) {
       const where = formatAddress(this.#address);
-      const text = `node ${name} answers at ${where} over TCP only: is UDP let through both ways?`;
+      const text =
+        `node ${name} at ${where} is reachable over TCP only: check that UDP is allowed in ` +
+        'both directions';
       problems.report('tcpOnly', name, text);
       this.#finish(true);
       return;

@@ -48,8 +48,10 @@ export class Responder {
     if (ping.node === '' || ping.node === name) return true;
     const asked = JSON.stringify(ping.node.slice(0, 64));
     const own = socketAddressOf(table.self);
-    const where = own === undefined ? 'our address' : formatAddress(own);
-    const message = `pings for node ${asked} reach this one, ${name}, at ${where}: if both run, each needs an address of its own, by --host`;
+    const where = own === undefined ? 'its own address' : formatAddress(own);
+    const message =
+      `this node, ${name}, receives pings for node ${asked} at ${where}: if both are running, ` +
+      'give each a unique address with --host';
     problems.report('misaddressedPing', ping.node.slice(0, 64), message);
     return false;
   }

@@ -168,7 +168,7 @@ function listenError(bind: SocketAddress, cause: unknown): GossipError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new GossipError(`cannot listen for gossip on ${where}: ${reason}`, {
     code: 'GOSSIP_CANNOT_LISTEN',
-    remedy: 'choose an address of this machine and a port that this user may use',
+    remedy: 'use an address of this machine and a port that this user is allowed to bind',
     cause,
   });
 }

@@ -58,7 +58,7 @@ export class StateExchange {
       onFailure: (reason) => {
         if (reason.startsWith('it refused')) {
           const where = formatAddress(to);
-          problems.report('refusedByPeer', where, `${where} does not take us in: ${reason}`);
+          problems.report('refusedByPeer', where, `${where} rejected this node: ${reason}`);
         }
         onDone(null);
       },
@@ -83,7 +83,7 @@ export class StateExchange {
     const { membership, problems } = this.#deps;
     const conflict = membership.merge(state.nodes);
     if (conflict !== undefined) {
-      const message = `nothing was taken over from ${formatAddress(from)}: ${conflict}`;
+      const message = `ignored the gossip state from ${formatAddress(from)}: ${conflict}`;
       problems.report('incompatibleVersions', from.addr, message);
       return null;
     }

@@ -72,6 +72,6 @@ function narrow(range: Range, min = 0, max = 0): void {
 function outside(what: string, spoken: number, range: Range): string | undefined {
   if (spoken >= range.min && spoken <= range.max) return undefined;
   const understood =
-    range.min > range.max ? 'nothing in common' : `versions ${range.min} to ${range.max}`;
-  return `speaks ${what} version ${spoken}, but all alive nodes together understand ${understood}`;
+    range.min > range.max ? 'no common version' : `versions ${range.min} to ${range.max}`;
+  return `uses ${what} version ${spoken}, but the live nodes support ${understood}`;
 }

@@ -13,14 +13,16 @@ export const PART_OVERHEAD_BYTES = 2;
  */
 export function encodeCompound(parts: readonly Uint8Array[]): Uint8Array {
   if (parts.length > MAX_COMPOUND_PARTS) {
-    throw new RangeError(`${parts.length} parts, a compound holds at most ${MAX_COMPOUND_PARTS}`);
+    throw new RangeError(
+      `a compound message holds at most ${MAX_COMPOUND_PARTS} parts, not ${parts.length}`,
+    );
   }
   const lengths = Buffer.alloc(COMPOUND_OVERHEAD_BYTES + PART_OVERHEAD_BYTES * parts.length);
   lengths[0] = MessageType.compound;
   lengths[1] = parts.length;
   let offset = COMPOUND_OVERHEAD_BYTES;
   for (const part of parts) {
-    if (part.length === 0) throw new RangeError('an empty part in a compound');
+    if (part.length === 0) throw new RangeError('a compound message has an empty part');
     offset = lengths.writeUInt16BE(part.length, offset);
   }
   return Buffer.concat([lengths, ...parts]);
@@ -35,13 +37,16 @@ export function splitCompound(compound: Uint8Array): {
   const table = new DataView(compound.buffer, compound.byteOffset, compound.length);
   let offset = COMPOUND_OVERHEAD_BYTES + PART_OVERHEAD_BYTES * (count ?? 0);
   if (count === undefined || compound.length < offset) {
-    return { parts: [], problem: new WireError('truncated', 'a compound ends within its lengths') };
+    return {
+      parts: [],
+      problem: new WireError('truncated', 'the header of a compound message is truncated'),
+    };
   }
   const parts: Uint8Array[] = [];
   for (let index = 0; index < count; index += 1) {
     const length = table.getUint16(COMPOUND_OVERHEAD_BYTES + PART_OVERHEAD_BYTES * index);
     if (offset + length > compound.length) {
-      const problem = `a compound lacks ${count - index} of its ${count} parts`;
+      const problem = `a compound message is missing ${count - index} of its ${count} parts`;
       return { parts, problem: new WireError('truncated', problem) };
     }
     parts.push(compound.subarray(offset, offset + length));

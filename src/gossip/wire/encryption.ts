@@ -60,7 +60,7 @@ export function decrypt(blob: Uint8Array, keyring: Keyring, aad: Uint8Array): Ui
     const plaintext = open(blob, key, aad);
     if (plaintext !== undefined) return version === 0 ? unpad(plaintext) : plaintext;
   }
-  throw new WireError('undecryptable', 'no key of the keyring fits');
+  throw new WireError('undecryptable', 'no key in the keyring can decrypt the message');
 }
 
 /** Returns undefined if the key is wrong. */
@@ -91,7 +91,7 @@ function unpad(padded: Uint8Array): Uint8Array {
   if (count >= 1 && count <= BLOCK_BYTES && count <= padded.length) {
     return padded.subarray(0, padded.length - count);
   }
-  throw new WireError('undecryptable', 'wrong padding after decryption');
+  throw new WireError('undecryptable', 'invalid padding after decryption');
 }
 
 function cipherOf(key: KeyObject): 'aes-128-gcm' | 'aes-192-gcm' | 'aes-256-gcm' {

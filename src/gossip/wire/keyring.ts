@@ -44,5 +44,5 @@ export class Keyring {
 
 function keyOf(bytes: Uint8Array): KeyObject {
   if (KEY_BYTES.has(bytes.length)) return createSecretKey(bytes);
-  throw new RangeError(`a gossip key has 16, 24 or 32 bytes, this one has ${bytes.length}`);
+  throw new RangeError(`a gossip key must have 16, 24 or 32 bytes, not ${bytes.length}`);
 }

@@ -10,7 +10,7 @@ export function labelBytes(label: string | undefined): Uint8Array {
   if (label === undefined || label === '') return NO_BYTES;
   const bytes = Buffer.from(label);
   if (bytes.length <= MAX_LABEL_BYTES) return bytes;
-  throw new RangeError(`a gossip label has at most 255 bytes, this one has ${bytes.length}`);
+  throw new RangeError(`a gossip label can have at most 255 bytes, not ${bytes.length}`);
 }
 
 /** Returns the number of bytes that a label adds to a packet. */
@@ -36,7 +36,7 @@ export function labelHeaderLength(bytes: Uint8Array, own: Uint8Array): number {
   if (bytes[0] !== MessageType.label) {
     if (bytes.length === 0) throw new WireError('truncated', 'nothing received', 1);
     if (own.length === 0) return 0;
-    throw new WireError('label-mismatch', 'the label of our pool is missing');
+    throw new WireError('label-mismatch', 'the gossip label is missing');
   }
   const length = bytes[1];
   if (length === undefined) throw new WireError('truncated', 'label header is incomplete', 2);
@@ -44,5 +44,5 @@ export function labelHeaderLength(bytes: Uint8Array, own: Uint8Array): number {
   const end = HEADER_BYTES + length;
   if (bytes.length < end) throw new WireError('truncated', 'label header is incomplete', end);
   if (Buffer.compare(bytes.subarray(HEADER_BYTES, end), own) === 0) return end;
-  throw new WireError('label-mismatch', 'the label is not that of our pool');
+  throw new WireError('label-mismatch', 'the gossip label does not match');
 }

@@ -31,7 +31,7 @@ export function lzwDecode(input: Uint8Array, maxBytes: number): Uint8Array {
       previousStart = NONE;
       continue;
     }
-    if (code > highest) throw new WireError('bad-compression', 'LZW code that is not defined yet');
+    if (code > highest) throw new WireError('bad-compression', 'undefined LZW code');
     if (previousStart !== NONE) {
       starts[highest] = previousStart;
       lengths[highest] = previousLength + 1;
@@ -67,7 +67,7 @@ class CodeReader {
   read(): number {
     while (this.#bitCount < this.width) {
       const byte = this.#input[this.#offset];
-      if (byte === undefined) throw new WireError('bad-compression', 'LZW data without its end');
+      if (byte === undefined) throw new WireError('bad-compression', 'LZW data is truncated');
       this.#bits |= byte << this.#bitCount;
       this.#bitCount += 8;
       this.#offset += 1;

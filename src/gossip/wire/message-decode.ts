@@ -65,7 +65,7 @@ export function decodeMessage(message: Uint8Array): PacketMessage {
     case MessageType.alive:
       return readAlive(reader);
     default:
-      throw new WireError('unknown-type', `message type ${type} is not one of a packet`);
+      throw new WireError('unknown-type', `message type ${type} is not valid in a packet`);
   }
 }
 

@@ -42,7 +42,9 @@ export function encodeMessage(message: PacketMessage): Uint8Array {
 
 export function checkAnnouncement(node: Pick<Alive, 'meta' | 'vsn'>): void {
   if (node.meta !== null && node.meta.length > MAX_META_BYTES) {
-    throw new RangeError(`metadata of ${node.meta.length} bytes, at most ${MAX_META_BYTES} fit`);
+    throw new RangeError(
+      `metadata of ${node.meta.length} bytes exceeds the limit of ${MAX_META_BYTES}`,
+    );
   }
   if (node.vsn.length !== VSN_BYTES) {
     throw new RangeError(`a version list of ${node.vsn.length} bytes instead of ${VSN_BYTES}`);

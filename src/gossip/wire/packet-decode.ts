@@ -40,7 +40,7 @@ export function decodePacket(packet: Uint8Array, options: DecodeOptions = {}): D
   });
   const { messages, problems } = decoding;
   if (options.keyring === undefined && messages.length === 0 && looksEncrypted(packet)) {
-    const detail = 'the packet looks encrypted, and we have no key';
+    const detail = 'the packet looks encrypted, but this node has no gossip key';
     return { messages, problems: [{ code: 'encryption-not-configured', detail }] };
   }
   return { messages, problems };
@@ -53,7 +53,7 @@ function decrypted(body: Uint8Array, label: Uint8Array, options: DecodeOptions):
   } catch (error) {
     if (options.acceptPlaintext === true) return body;
     if (!looksPlain(body)) throw error;
-    throw new WireError('not-encrypted', 'the packet is not encrypted, and encryption is on');
+    throw new WireError('not-encrypted', 'the packet is not encrypted, but encryption is enabled');
   }
 }
 

@@ -99,10 +99,7 @@ export class PushPullReader {
       this.#stepOver(input);
       this.#senseless += 1;
       if (this.#senseless > MAX_INVALID_RECORDS) {
-        throw new WireError(
-          'malformed',
-          `more than ${MAX_INVALID_RECORDS} records that make no sense`,
-        );
+        throw new WireError('malformed', `more than ${MAX_INVALID_RECORDS} invalid records`);
       }
       if (this.problems.length < MAX_PROBLEMS) this.problems.push(problemOf(error));
     }

@@ -87,8 +87,12 @@ export class StreamDecoder {
     if (type === undefined) throw new WireError('truncated', 'no message yet', start + 1);
     if (type === MessageType.encrypt) return this.#decodeWhole(this.#decrypt(bytes, start));
     if (this.#options.keyring !== undefined && this.#options.acceptPlaintext !== true) {
-      if (!PLAIN_TYPES.has(type)) throw new WireError('unknown-type', 'the stream is no gossip');
-      throw new WireError('not-encrypted', 'the stream is not encrypted, and encryption is on');
+      if (!PLAIN_TYPES.has(type))
+        throw new WireError('unknown-type', 'the stream does not use the gossip protocol');
+      throw new WireError(
+        'not-encrypted',
+        'the stream is not encrypted, but encryption is enabled',
+      );
     }
     if (type === MessageType.compress) return this.#readBody(this.#inflate(bytes, start));
     this.#plain ??= new StreamMessageReader(start, this.#limits);
@@ -98,7 +102,10 @@ export class StreamDecoder {
   #decrypt(bytes: Uint8Array, start: number): Uint8Array {
     const { keyring } = this.#options;
     if (keyring === undefined) {
-      throw new WireError('encryption-not-configured', 'the stream is encrypted, we have no key');
+      throw new WireError(
+        'encryption-not-configured',
+        'the stream is encrypted, but this node has no gossip key',
+      );
     }
     const blobAt = start + ENCRYPTED_HEADER_BYTES;
     if (bytes.length < blobAt) throw new WireError('truncated', 'no length yet', blobAt);

@@ -53,10 +53,11 @@ export class StreamMessageReader {
       case httpAnswer:
         throw new WireError(
           'unknown-type',
-          'it talks HTTP, as the ports of etcd do: --bootstrap-addrs wants the port of gossip (7980 unless another was given)',
+          "this is an HTTP port, possibly etcd's: --bootstrap-addrs needs the gossip port " +
+            '(7980 by default)',
         );
       default:
-        throw new WireError('unknown-type', `message type ${type} is not one of a stream`);
+        throw new WireError('unknown-type', `message type ${type} is not valid in a stream`);
     }
   }
 
