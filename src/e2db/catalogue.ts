@@ -74,7 +74,7 @@ export class Catalogue {
     const problem =
       stored === undefined
         ? 'was dropped'
-        : `is at version ${stored.version}, which is not the one that this program declares`;
+        : `is at version ${stored.version}, which does not match this program's declaration`;
     throw new E2dbError('schema', `The table ${name} ${problem}.`);
   }
 
@@ -142,7 +142,7 @@ export class Catalogue {
     const startedAt = performance.now();
     while (this.#schema.tables[name]?.moving !== undefined) {
       if (performance.now() - startedAt > this.#patienceMs) {
-        const sentence = `The table ${name} is being brought to another version.`;
+        const sentence = `The table ${name} is being migrated.`;
         throw new E2dbError('migrating', `${sentence} Try again later.`);
       }
       if (!(await this.isMoverAlive(name))) await this.callOff(name);
@@ -154,7 +154,7 @@ export class Catalogue {
   /** Throws if the table's key prefix has changed. */
   expect(rows: RowStore): void {
     if (this.rowsOf(rows.name) === rows) return;
-    throw new Changed(`The table ${rows.name} was dropped, and made anew.`);
+    throw new Changed(`The table ${rows.name} was dropped and created again.`);
   }
 
   /** Returns the key that exists while the client that migrates the table is alive. */

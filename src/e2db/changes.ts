@@ -160,10 +160,13 @@ function follow(engine: Engine, rows: RowStore, first: number): Observable<reado
 
 function stepOf(rows: RowStore, { deleted, created, now, before }: Event): Step {
   if (now.key === rows.rows + afterAll) {
-    throw new E2dbError('schema', `The table ${rows.name} was dropped or has another version.`);
+    throw new E2dbError(
+      'schema',
+      `The table ${rows.name} was dropped or migrated to another version.`,
+    );
   }
   if (before === undefined && !created) {
-    throw new E2dbError('compacted', 'etcd has forgotten what a row was before.');
+    throw new E2dbError('compacted', 'etcd has compacted the previous value of a row.');
   }
   return {
     revision: now.modRevision,

@@ -155,7 +155,7 @@ function rejectNestedMarks({ traits }: Column): void {
   if (mark === undefined) return;
   throw new E2dbError(
     'refused',
-    `Nothing inside of an object or a list can be ${mark}: say it of a whole column.`,
+    `A field inside an object or list cannot be ${mark}. Set this on a top-level column.`,
   );
 }
 
@@ -174,7 +174,7 @@ export function listKind(of: Column): Kind {
   const { kind } = of;
   return {
     name: 'list',
-    wants: `an array, each of it ${kind.wants}`,
+    wants: `an array in which each item is ${kind.wants}`,
     inner: { of },
     accepts: (value) => Array.isArray(value) && value.every(kind.accepts),
     toJson: (value: readonly never[]) => value.map(kind.toJson),

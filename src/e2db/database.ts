@@ -204,7 +204,7 @@ function isPassing(problem: unknown): boolean {
 }
 
 function conflict(attempts: number, cause: unknown): E2dbError {
-  const sentence = `Others changed what the transaction had read, ${attempts} times.`;
+  const sentence = `The transaction conflicted with concurrent writes ${attempts} times.`;
   return new E2dbError('conflict', `${sentence} Nothing was written.`, cause);
 }
 
@@ -212,7 +212,7 @@ function checked(name: string): string {
   if (isName(name)) return name;
   throw new E2dbError(
     'refused',
-    `${JSON.stringify(name)} is no name: letters, digits, - and _ are.`,
+    `${JSON.stringify(name)} is not a valid name. Use only letters, digits, - and _.`,
   );
 }
 
@@ -248,11 +248,14 @@ function refuseTable(name: string, { columns }: Table, secrets: Secrets | undefi
   if (checked(name) in DatabaseItself.prototype) {
     throw new E2dbError(
       'refused',
-      `A table cannot be called ${name}, as a method of the database.`,
+      `A table cannot be named ${name}, because the database has a method with that name.`,
     );
   }
   const hidden = Object.keys(columns).find((column) => columns[column]?.traits.encrypted);
   if (hidden !== undefined && secrets === undefined) {
-    throw new E2dbError('encryption', `${name}.${hidden} is encrypted, and no keys were given.`);
+    throw new E2dbError(
+      'encryption',
+      `${name}.${hidden} is encrypted, but no encryption keys were provided.`,
+    );
   }
 }

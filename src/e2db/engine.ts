@@ -186,7 +186,9 @@ function assertWithinTxnLimits({ checks, success: writes }: Request): void {
   if (operations > maxTxnOperations) {
     throw new E2dbError(
       'too-large',
-      `A transaction of ${operations} operations is too large: etcd takes ${maxTxnOperations}. Each row that is written needs one, each of its indexes another, and each row with a lease that was read one more.`,
+      `The transaction has ${operations} operations, but etcd allows at most ` +
+        `${maxTxnOperations}. Each written row, each of its indexes, and each leased row that ` +
+        'was read counts as one.',
     );
   }
   const bytes = [...checks.map(({ key }) => key.length * 2), ...writes.map(sizeOf)].reduce(
@@ -196,7 +198,7 @@ function assertWithinTxnLimits({ checks, success: writes }: Request): void {
   if (bytes > mostBytes) {
     throw new E2dbError(
       'too-large',
-      `A transaction of ${bytes} bytes is too large: etcd takes ${mostBytes}.`,
+      `The transaction has ${bytes} bytes, but etcd allows at most ${mostBytes}.`,
     );
   }
 }

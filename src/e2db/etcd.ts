@@ -180,11 +180,11 @@ export function toE2dbError(thrown: unknown): E2dbError {
   const said = thrown instanceof Error ? thrown.message : String(thrown);
   const words = said.replace(/^(?:\w+: )?\d+ [A-Z_]+: /, '').slice(0, 500);
   const [, code] = refusals.find(([sentence]) => sentence.test(said)) ?? [];
-  if (code !== undefined) return new E2dbError(code, `etcd refuses: ${words}`, thrown);
+  if (code !== undefined) return new E2dbError(code, `etcd rejected the request: ${words}`, thrown);
   const unsent = neverProposed.test(said);
   return new E2dbError(
     unsent ? 'unavailable' : 'outcome-unknown',
-    unsent ? `etcd cannot be reached: ${words}` : `etcd did not answer: ${words}`,
+    unsent ? `etcd is unreachable: ${words}` : `etcd did not answer: ${words}`,
     thrown,
   );
 }

@@ -135,10 +135,10 @@ function testOf(columns: Columns, { column: name, condition }: Term): (row: AnyR
   const isByValue = ['equal', 'oneOf', 'matches'].includes(condition.kind);
   const check = (value: unknown) => {
     if (kind.accepts(value) || (value === undefined && isByValue)) return;
-    throw new E2dbError('invalid', `${name} is compared with what is not ${kind.wants}.`);
+    throw new E2dbError('invalid', `The filter value for ${name} must be ${kind.wants}.`);
   };
   if (!isByValue && traits.encrypted) {
-    throw new E2dbError('refused', `${name} is encrypted: only equal values of it can be found.`);
+    throw new E2dbError('refused', `${name} is encrypted, so it supports only equality filters.`);
   }
   if (condition.kind === 'matches') {
     const expression = new RegExp(wanted as RegExp);
@@ -156,7 +156,10 @@ function testOf(columns: Columns, { column: name, condition }: Term): (row: AnyR
   }
   check(wanted);
   if (condition.kind !== 'equal' && kind.toKey === undefined) {
-    throw new E2dbError('refused', `${name} has no order: its values are ${kind.name} values.`);
+    throw new E2dbError(
+      'refused',
+      `${name} does not support range filters, because ${kind.name} values have no order.`,
+    );
   }
   const compare = comparisons[condition.kind];
   const part = condition.kind === 'startsWith' ? escaped(wanted as string) : partOf(wanted);

@@ -40,9 +40,9 @@ export function decodeGoCluster(bytes: Buffer): GoCluster {
       return rowFrom(message);
     }
   } catch (cause) {
-    throw new E2dbError('damaged', `${place} is not what the first e2d writes.`, cause);
+    throw new E2dbError('damaged', `${place} is not in the format of the original Go e2d.`, cause);
   }
-  throw new E2dbError('damaged', `${place} holds no row.`);
+  throw new E2dbError('damaged', `${place} contains no row.`);
 }
 
 /** The fields are `ID`, `Created` and `RequiredClusterSize`, in order. Zero values are omitted. */
@@ -81,7 +81,7 @@ class Gob {
 
   take(length: number): Buffer {
     const taken = this.#bytes.subarray(this.#at, this.#at + length);
-    if (taken.length < length) throw new RangeError('the value ends too early');
+    if (taken.length < length) throw new RangeError('the value is truncated');
     this.#at += length;
     return taken;
   }

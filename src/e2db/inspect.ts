@@ -53,7 +53,7 @@ export class Inspector {
     const scope: Scope = {
       catalogue,
       reader: () => new Unit(catalogue, false),
-      write: () => Promise.reject(new E2dbError('refused', 'Nothing is written here.')),
+      write: () => Promise.reject(new E2dbError('refused', 'This connection is read-only.')),
     };
     return Object.keys(catalogue.schema.tables)
       .sort()

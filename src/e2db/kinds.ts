@@ -41,7 +41,7 @@ const earliestDate = Date.parse('0000-01-01T00:00:00.000Z');
 
 export const textKind: Kind = {
   // A lone surrogate would be stored as a different character.
-  ...plain('text', 'a text', (value) => typeof value === 'string' && isWellFormed(value)),
+  ...plain('text', 'a string', (value) => typeof value === 'string' && isWellFormed(value)),
   fromJson: (json) => (typeof json === 'string' ? json : undefined),
   toKey: (value: string) => value,
 };
@@ -52,7 +52,7 @@ function isWellFormed(text: string): boolean {
 }
 
 export const integerKind: Kind = {
-  ...plain('integer', 'a whole number below 2^53', Number.isSafeInteger),
+  ...plain('integer', 'an integer below 2^53', Number.isSafeInteger),
   toJson: (value: number) => value + 0,
   toKey: (value: number) => wholeNumberText(value),
 };
@@ -137,5 +137,5 @@ export function jsonKind(schema?: StandardSchema<unknown>): Kind {
     const result = schema?.['~standard'].validate(value);
     return result === undefined || !(Object(result) as { issues?: unknown }).issues;
   };
-  return plain('json', 'what JSON can hold, and its schema allows', accepts);
+  return plain('json', 'a JSON value that matches its schema', accepts);
 }

@@ -51,13 +51,15 @@ function assertMigratable(name: string, { version }: Table, stored: StoredTable)
   if (stored.version > version) {
     throw new E2dbError(
       'schema',
-      `The table ${name} is at version ${stored.version}, and this program knows version ${version}.`,
+      `The table ${name} is at version ${stored.version}, but this program declares the older ` +
+        `version ${version}.`,
     );
   }
   if (stored.version === version) {
     throw new E2dbError(
       'schema',
-      `The table ${name} in etcd has other columns or indexes than this program declares, both as version ${version}. Count the version up to change it.`,
+      `The columns or indexes of the table ${name} in etcd differ from this program's ` +
+        `declaration, but both are version ${version}. Increase the version to migrate the table.`,
     );
   }
 }
@@ -124,7 +126,7 @@ function isMoving({ schema }: Catalogue, name: string, by: string): boolean {
 }
 
 function overtaken(name: string): E2dbError {
-  return new E2dbError('migrating', `Another program has taken over the migration of ${name}.`);
+  return new E2dbError('migrating', `Another client has taken over the migration of ${name}.`);
 }
 
 function migrated(
@@ -198,6 +200,7 @@ async function write({ catalogue, from, to, next, isOurs }: Copy, pairs: readonl
 function twice(name: string): E2dbError {
   return new E2dbError(
     'exists',
-    `Two rows of ${name} would have the same key, or the same value of a unique index, in the new version. Nothing was changed.`,
+    `The migration would give two rows of ${name} the same primary key or unique index value. ` +
+      'Nothing was changed.',
   );
 }

@@ -55,7 +55,7 @@ function checkOrder({ name: table, table: { columns } }: RowStore, name: string)
   if (column === undefined) throw new E2dbError('invalid', `${table} has no column ${name}.`);
   if (column.traits.encrypted || column.kind.toKey === undefined) {
     const reason = column.traits.encrypted ? 'encrypted' : `a column of ${column.kind.name} values`;
-    throw new E2dbError('refused', `Nothing is ordered by ${table}.${name}: it is ${reason}.`);
+    throw new E2dbError('refused', `Cannot order by ${table}.${name}, because it is ${reason}.`);
   }
 }
 
@@ -192,7 +192,7 @@ export function explain(rows: RowStore, plan: Plan): string {
   const how = ranges.length > 1 ? `${ranges.length} ranges of ${by}` : by;
   return [
     isAll ? `reads all rows of ${rows.name}` : `reads ${rows.name} by ${how}`,
-    ...(isExact ? [] : ['leaves out rows that do not pass the filter']),
+    ...(isExact ? [] : ['skips rows that do not match the filter']),
     ...(isSorted ? [] : [`sorts the rows in memory by ${order?.columns.join(', ')}`]),
   ].join(', ');
 }

@@ -288,7 +288,7 @@ export function changed(rows: RowStore, row: AnyRow, changes: object): AnyRow {
   const { key, columns } = rows.table;
   const next = completed(rows.name, columns, { ...row, ...changes }, 'without defaults');
   if (rows.keyOf(next) === rows.keyOf(row)) return next;
-  throw new E2dbError('refused', `${rows.name}.${key} is the primary key, and does not change.`);
+  throw new E2dbError('refused', `${rows.name}.${key} is the primary key and cannot be changed.`);
 }
 
 /**
@@ -331,5 +331,8 @@ function sorted<T>(
 
 function wholeNumber(value: number): number {
   if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw new E2dbError('invalid', `${value} is no number of rows.`);
+  throw new E2dbError(
+    'invalid',
+    `The number of rows must be a non-negative integer, not ${value}.`,
+  );
 }

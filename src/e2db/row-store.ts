@@ -126,7 +126,10 @@ export class RowStore {
       if (row[name] !== undefined) continue;
       if (found === undefined && column.traits.optional) continue;
       const place = Buffer.from(key, 'latin1').toString();
-      throw new E2dbError('damaged', `${JSON.stringify(place)} holds no ${this.name}.${name}.`);
+      throw new E2dbError(
+        'damaged',
+        `The row at ${JSON.stringify(place)} has no valid value for ${this.name}.${name}.`,
+      );
     }
     return row;
   }

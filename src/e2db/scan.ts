@@ -92,7 +92,7 @@ async function rowsOf(unit: Unit, rows: RowStore, { index }: Plan, pairs: readon
       if (stored !== undefined || unit.writtenIn(rows).has(keys[at] ?? '')) return stored;
       throw new E2dbError(
         'damaged',
-        `The index ${index.name} of ${rows.name} names a missing row.`,
+        `The index ${index.name} of ${rows.name} points to a missing row.`,
       );
     })
     .filter((stored) => stored !== undefined);

@@ -26,7 +26,7 @@ export function schemaFrom(pair: Pair | undefined): Schema {
   if (pair === undefined) return emptySchema;
   const schema: Schema = JSON.parse(pair.value.toString());
   if (schema.format === 1) return schema;
-  throw new E2dbError('schema', 'A later version of e2db has written this namespace.');
+  throw new E2dbError('schema', 'This namespace was written by a newer version of e2db.');
 }
 
 export function sameTable(one: TableDescription, other: TableDescription): boolean {

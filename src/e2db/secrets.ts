@@ -30,7 +30,7 @@ export class Secrets {
   constructor({ use, keys }: EncryptionKeys) {
     for (const [id, key] of Object.entries(keys)) {
       if (key.byteLength !== 32) {
-        throw new E2dbError('encryption', `The encryption key ${id} must have 32 bytes.`);
+        throw new E2dbError('encryption', `The encryption key ${id} must be 32 bytes long.`);
       }
       this.#keys.set(id, Buffer.from(hkdfSync('sha256', key, '', 'e2db values', 32)));
     }
@@ -64,7 +64,8 @@ export class Secrets {
     } catch (cause) {
       throw new E2dbError(
         'encryption',
-        `${place.join(' ')} cannot be decrypted: it was changed or moved outside of e2db, or "${key}" is another key now.`,
+        `Cannot decrypt ${place.join(' ')}: the value was changed or moved outside e2db, or ` +
+          `the key "${key}" has changed.`,
         cause,
       );
     }
@@ -90,7 +91,7 @@ export class Secrets {
 }
 
 function missing(id: string): E2dbError {
-  return new E2dbError('encryption', `The encryption key ${id} was not given to this program.`);
+  return new E2dbError('encryption', `The encryption key ${id} was not provided.`);
 }
 
 function bound(place: Place, key: string): Buffer {

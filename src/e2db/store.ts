@@ -124,10 +124,10 @@ function watch(client: Etcd3, { key, to }: Range, fromRevision: number) {
 
 function reasonOf({ compact_revision, cancel_reason: said }: IWatchResponse): E2dbError {
   if (compact_revision !== '0') {
-    return new E2dbError('compacted', 'etcd has forgotten the changes that were asked for.');
+    return new E2dbError('compacted', 'etcd has compacted the requested revisions.');
   }
   if (/permission denied/i.test(said)) return toE2dbError(new Error(said));
-  return new E2dbError('unavailable', `etcd has ended a watch: ${said}`);
+  return new E2dbError('unavailable', `etcd cancelled a watch: ${said}`);
 }
 
 function eventFromWire({ type, kv, prev_kv }: IWatchResponse['events'][number]): Event {

@@ -48,10 +48,12 @@ export interface Table<C extends Columns = Columns> {
 export function table<C extends Columns>(columns: C, options: TableOptions<C> = {}): Table<C> {
   const names = Object.keys(columns);
   const wrong = names.find((name) => !isName(name));
-  if (wrong !== undefined) throw refused(`A column cannot be called ${JSON.stringify(wrong)}.`);
+  if (wrong !== undefined) throw refused(`${JSON.stringify(wrong)} is not a valid column name.`);
   const [key, ...more] = names.filter((name) => columns[name]?.traits.primary);
   if (key === undefined || more.length > 0) {
-    throw refused(`A table needs one primary key, and this one has ${key ? more.length + 1 : 0}.`);
+    throw refused(
+      `A table needs exactly one primary key, but this one has ${key ? more.length + 1 : 0}.`,
+    );
   }
   const single = Object.entries(columns)
     .filter(([, { traits }]) => traits.unique || traits.indexed)
@@ -85,14 +87,16 @@ function indexOf(columns: readonly string[], unique: boolean): Index {
 
 function checkSorted(columns: Columns, name: string, key: string): void {
   const column = Object.hasOwn(columns, name) ? columns[name] : undefined;
-  if (column === undefined) throw refused(`An index names the column ${name}, which is not there.`);
+  if (column === undefined)
+    throw refused(`An index refers to the column ${name}, which does not exist.`);
   if (column.kind.toKey === undefined) {
     throw refused(
-      `${name} is neither a key nor indexed: ${column.kind.name} values have no order.`,
+      `${name} cannot be a primary key or indexed, because ${column.kind.name} values have no ` +
+        'order.',
     );
   }
   if (name === key && (column.traits.encrypted || column.traits.optional)) {
-    throw refused(`The primary key ${name} can be neither encrypted nor optional.`);
+    throw refused(`The primary key ${name} cannot be encrypted or optional.`);
   }
 }
 

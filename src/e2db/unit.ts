@@ -167,19 +167,22 @@ export class Unit {
 
   #expectOpen(): void {
     if (!this.#isOver) return;
-    throw new E2dbError('refused', 'A transaction was over before this call: was it not awaited?');
+    throw new E2dbError(
+      'refused',
+      'The transaction has already finished. Check for a missing await.',
+    );
   }
 
   #explain(failed: readonly Failure[], claims: Claims): never {
     if (failed.some(({ check }) => this.#holds.includes(check))) {
-      throw new E2dbError('lock-lost', 'The lock was lost before the work under it was written.');
+      throw new E2dbError('lock-lost', 'The lock was lost before the transaction was committed.');
     }
     // A stale read takes priority over a taken key, because a retry may write something else.
     const isTaken = failed.every(
       ({ check }) => 'at' in check && claims.has(check.key) && !this.#points.has(check.key),
     );
     const claim = isTaken ? claims.get(failed[0]?.check.key ?? '') : undefined;
-    throw claim?.() ?? new Changed('Others have changed what was read.');
+    throw claim?.() ?? new Changed('Another client changed data that the transaction had read.');
   }
 
   #checks(claims: Claims): readonly Check[] {

@@ -100,15 +100,17 @@ function put({ key, rows, before, after, old, now, ...step }: Step, all: Written
 
 function keyTaken(rows: RowStore, { inserted, isCounted }: Partial<Pending>): Error {
   if (!isCounted) return taken(rows, [rows.table.key], inserted ?? {});
-  return new Changed('A number was taken by a row that was given its own.');
+  return new Changed(
+    'The generated primary key is already used by a row that was inserted with an explicit key.',
+  );
 }
 
 /** Returns the error for a duplicate value in these columns. */
 export function taken(rows: RowStore, columns: readonly string[], row: AnyRow): E2dbError {
   const said = columns.map((name) => {
     const column = rows.table.columns[name];
-    if (column?.traits.encrypted) return `that ${name}`;
+    if (column?.traits.encrypted) return `the same ${name}`;
     return `the ${name} ${JSON.stringify(column?.kind.toJson(row[name] as never))}`;
   });
-  return new E2dbError('exists', `${rows.name} has a row with ${said.join(' and ')} already.`);
+  return new E2dbError('exists', `${rows.name} already has a row with ${said.join(' and ')}.`);
 }
