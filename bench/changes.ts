@@ -26,10 +26,12 @@ try {
   await shelf.hasSnapshot(0, { cluster });
   const rows = await measure('stored');
   await rename(folder, `${folder}.away`);
-  rows.push(...(await measure('store away').finally(() => rename(`${folder}.away`, folder))));
+  rows.push(
+    ...(await measure('backup store unreachable').finally(() => rename(`${folder}.away`, folder))),
+  );
   const { revision } = await node.gateway.status();
   await waitUntil(async () => (await node.report()).snapshots?.changes?.revision === revision, {
-    what: 'the store that is back has all changes',
+    what: 'the backup store has caught up',
     withinMs: 120_000,
   });
   printTable(rows);

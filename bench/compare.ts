@@ -21,7 +21,7 @@ export interface Row {
 export function runsOf(argv: readonly string[], fallback: number): number {
   const index = argv.indexOf('--runs');
   const runs = index < 0 ? fallback : Number(argv[index + 1]);
-  if (!Number.isInteger(runs) || runs < 1) throw new Error('--runs takes a whole number from 1 on');
+  if (!Number.isInteger(runs) || runs < 1) throw new Error('--runs must be a positive integer');
   return runs;
 }
 

@@ -54,26 +54,30 @@ function tell(what: string, figure: number, unit: string): void {
 
 try {
   console.log('| | |\n| --- | --- |');
-  tell('inserts, one after the other', await rateOf(1, () => db.rows.insert(fresh())), 'a second');
+  tell('sequential inserts', await rateOf(1, () => db.rows.insert(fresh())), 'a second');
   tell('inserts, 100 at a time', await rateOf(100, () => db.rows.insert(fresh())), 'a second');
   const countUp = () =>
     db.tx(async (t) => {
       const note = Number((await t.rows.get(1))?.note) || 0;
       await t.rows.update(1, { note: `${note + 1}` });
     });
-  tell('one row counted up, by 1 program', await rateOf(1, countUp), 'a second');
-  tell('the same row, 20 at a time', await rateOf(20, countUp), 'a second');
-  tell('rows by key, 100 at a time', await rateOf(100, (one) => db.rows.get(one + 1)), 'a second');
+  tell('increments of one row, by 1 client', await rateOf(1, countUp), 'a second');
+  tell('increments of one row, 20 at a time', await rateOf(20, countUp), 'a second');
+  tell(
+    'reads by primary key, 100 at a time',
+    await rateOf(100, (one) => db.rows.get(one + 1)),
+    'a second',
+  );
   const megabyte = 'x'.repeat(1_000_000);
-  tell('a row of 1 MB inserted', await msOf(() => db.rows.insert(fresh(megabyte))), 'ms');
+  tell('insert of one 1 MB row', await msOf(() => db.rows.insert(fresh(megabyte))), 'ms');
   await db.rows.find({ note: megabyte }).delete();
   const left = many - (await db.rows.find().count());
   await db.rows.insertMany(Array.from({ length: left }, () => fresh()));
   tell(`memory of etcd with ${many} rows of 150 bytes`, etcdMemoryMb(), 'MB');
-  tell('reading them all', await msOf(() => db.rows.find({ note: 'none' }).all()), 'ms');
-  tell('counting them', await msOf(() => db.rows.find().count()), 'ms');
+  tell('reading all rows', await msOf(() => db.rows.find({ note: 'none' }).all()), 'ms');
+  tell('counting all rows', await msOf(() => db.rows.find().count()), 'ms');
   const last = db.rows.find().orderBy('id', 'descending');
-  tell('the last one by its key', await msOf(() => last.first()), 'ms');
+  tell('reading the last row by primary key', await msOf(() => last.first()), 'ms');
 } finally {
   db.close();
   await cluster.stop();

@@ -65,7 +65,7 @@ async function insertByHand(row: ReturnType<typeof personOf>): Promise<void> {
       etcd.put(`hand/team/${row.team}/${row.id}`).value(row.id),
     )
     .commit();
-  if (!succeeded) throw new Error(`${row.id} is taken`);
+  if (!succeeded) throw new Error(`${row.id} already exists`);
 }
 
 async function getByHand(id: string): Promise<unknown> {

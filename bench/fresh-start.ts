@@ -74,7 +74,7 @@ const figures = await alternate(runsOf(process.argv, 3), {
 });
 printTable([
   {
-    measure: '`npm start` on a fresh clone until etcd answers, beside `npm ci`',
+    measure: '`npm start` on a fresh clone until etcd answers (reference: `npm ci`)',
     unit: 's',
     ...figures,
     goal: 'at most 25 s',

@@ -29,8 +29,8 @@ const figures: readonly [string, (health: PoolHealth) => number][] = [
   ['round trip, median, ms', ({ roundTripP50Ms }) => roundTripP50Ms],
   ['round trip, p99, ms', ({ roundTripP99Ms }) => roundTripP99Ms],
   ['event loop delay, p99, ms', ({ loopDelayP99Ms }) => loopDelayP99Ms],
-  ['live members accused', ({ accused }) => accused.length],
-  ['flood, a second', ({ flooded }) => flooded / (watchMs / 1_000)],
+  ['live members suspected', ({ accused }) => accused.length],
+  ['flood messages a second', ({ flooded }) => flooded / (watchMs / 1_000)],
 ];
 console.log('| measure | no flood | packets | large packets | streams |');
 console.log('| --- | --- | --- | --- | --- |');

@@ -55,6 +55,6 @@ printTable([
 ]);
 
 function pidOf(pid: number | null): number {
-  if (pid === null) throw new Error('an e2d has ended');
+  if (pid === null) throw new Error('an e2d has exited');
   return pid;
 }

@@ -76,7 +76,7 @@ export class PlainMember {
     const pid = this.etcdPid;
     signal(pid, 'SIGTERM');
     await waitUntil(() => !isRunning(pid), {
-      what: 'etcd has ended',
+      what: 'etcd has exited',
       withinMs: 30_000,
       everyMs: 5,
     });

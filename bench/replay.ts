@@ -36,7 +36,7 @@ try {
   });
   printTable([
     {
-      measure: `making ${count} changes again`,
+      measure: `replaying ${count} changes`,
       unit: 's',
       ...figures,
       goal: 'less than a plain client',

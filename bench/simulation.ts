@@ -36,6 +36,6 @@ await measure(
   seeds.map((seed) => quietCluster(seed, 3)),
 );
 await measure(
-  'as drawn',
+  'random scenarios',
   seeds.map((seed) => drawScenario(seed)),
 );

@@ -81,7 +81,7 @@ async function timeRows(url: string): Promise<Row[]> {
 
 function memoryRow({ name }: Place, extraMb: readonly number[]): Row {
   return {
-    measure: `most extra memory while saving ${memorySizes.join(' and ')} MB to ${name}`,
+    measure: `peak extra memory while saving ${memorySizes.join(' and ')} MB to ${name}`,
     unit: 'MB',
     e2d: extraMb,
     reference: null,

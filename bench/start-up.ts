@@ -27,7 +27,7 @@ async function compare(command: string, ...args: string[]): Promise<Row> {
     reference: () => millisecondsOf('-e', '0'),
   });
   return {
-    measure: `\`${command}\` beside \`node -e 0\``,
+    measure: `\`${command}\` (reference: \`node -e 0\`)`,
     unit: 'ms',
     ...figures,
     goal: 'at most 3 times',
@@ -70,7 +70,7 @@ try {
     await compare('e2d version', 'version'),
     await compare('e2d status', 'status', '--data-dir', cluster.node(0).dataDir),
     {
-      measure: 'CPU of `e2d run` until its etcd is launched, beside `node -e 0`',
+      measure: 'CPU of `e2d run` until its etcd is launched (reference: `node -e 0`)',
       unit: 'ms',
       e2d: starts.launched,
       reference: starts.bare,

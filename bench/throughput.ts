@@ -48,7 +48,7 @@ class WriteLoad {
 
   async #write(writer: number): Promise<void> {
     const session = this.#sessions[writer % this.#sessions.length];
-    if (session === undefined) throw new Error('there is nobody to write to');
+    if (session === undefined) throw new Error('there is no endpoint to write to');
     for (let count = 0; !this.#isOver; count += 1) {
       await put(session, `/throughput/${writer}/${count % 1_000}`, `value ${count}`);
       this.written += 1;

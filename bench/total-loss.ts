@@ -54,7 +54,7 @@ async function compare(megabytes: number, runs: number): Promise<Row> {
       measure: `total loss of 3 nodes, ${megabytes} MB, until 3 healthy voters`,
       unit: 's',
       ...figures,
-      goal: 'at most 1.2 times it plus 2 s',
+      goal: 'at most 1.2 times plus 2 s',
       met: (e2d, reference) => e2d <= 1.2 * reference + 2,
     };
   } finally {
@@ -121,7 +121,7 @@ function remembersLineage({ dataDir, host }: TestNode) {
       return reach?.lineage !== undefined && reach.lineage === store?.newest?.lineage;
     },
     {
-      what: `the machine of ${host} remembers its lineage`,
+      what: `the machine of ${host} has recorded its lineage`,
       withinMs: 120_000,
     },
   );

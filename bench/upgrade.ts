@@ -47,16 +47,16 @@ try {
         const order = ['--etcd-version', versions[to] ?? '', '--yes', '--wait'];
         const { dataDir } = cluster.node(0);
         const { code, stderr } = await runE2d('cluster', 'set', ...order, '--data-dir', dataDir);
-        if (code !== 0) throw new Error(`e2d cluster set ended with ${code}: ${stderr}`);
+        if (code !== 0) throw new Error(`e2d cluster set exited with ${code}: ${stderr}`);
       }),
     reference: () => secondsOf('reference', (to) => restartByScript(reference, folders[to] ?? '')),
   });
   printTable([
     {
-      measure: 'three members get another patch level of etcd',
+      measure: 'rolling patch upgrade of three members',
       unit: 's',
       ...figures,
-      goal: `at most 1.3 times, and ${quietSeconds} s of looking on`,
+      goal: `at most 1.3 times, plus ${quietSeconds} s of health checks`,
       met: (e2d, other) => e2d <= 1.3 * other + quietSeconds,
     },
   ]);

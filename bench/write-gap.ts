@@ -141,7 +141,7 @@ async function compareRestarts(): Promise<Row> {
           const startedAt = performance.now();
           const order = ['restart', '--all', '--wait', '--data-dir', cluster.node(0).dataDir];
           const { code, stderr } = await runE2d(...order);
-          if (code !== 0) throw new Error(`e2d restart ended with ${code}: ${stderr}`);
+          if (code !== 0) throw new Error(`e2d restart exited with ${code}: ${stderr}`);
           walkMs = performance.now() - startedAt;
         });
       },
@@ -158,7 +158,7 @@ async function compareRestarts(): Promise<Row> {
       measure: 'longest gap in acknowledged writes, every etcd restarts',
       unit: 'ms',
       ...figures,
-      goal: 'at most 1.1 times one hand-over',
+      goal: 'at most 1.1 times one leadership transfer',
       met: (e2d, other) => e2d <= 1.1 * other,
     };
   } finally {

@@ -13,26 +13,23 @@ export async function act(
   if (refusal !== null) return playground.tell('you', refusal);
   const { name } = node;
   const paused = node.processes().paused;
-  playground.tell(
-    'you',
-    paused && action === 'pause' ? `let ${name} go on` : sentences[action](name),
-  );
+  playground.tell('you', paused && action === 'pause' ? `resume ${name}` : sentences[action](name));
   try {
-    await hurt(playground, node, action);
+    await injectFault(playground, node, action);
   } catch (error) {
-    playground.tell('you', `could not: ${textOf(error)}`);
+    playground.tell('you', `failed: ${textOf(error)}`);
   }
 }
 
 const sentences: Readonly<Record<Action, (name: string) => string>> = {
-  'kill-etcd': (name) => `kill the etcd of ${name}`,
-  'kill-e2d': (name) => `kill the e2d of ${name}; its etcd goes on (r starts e2d again)`,
-  'power-off': (name) => `take the power of ${name} (r gives it back)`,
+  'kill-etcd': (name) => `kill etcd on ${name}`,
+  'kill-e2d': (name) => `kill e2d on ${name}; etcd keeps running (r restarts e2d)`,
+  'power-off': (name) => `power off ${name} (r starts it again)`,
   start: (name) => `start ${name}`,
-  pause: (name) => `pause ${name} (p again lets it go on)`,
-  wipe: (name) => `take the disk of ${name}, identity and all, and start it with an empty one`,
-  cut: (name) => `cut ${name} off the network (h heals)`,
-  heal: (name) => `plug ${name} into the network again`,
+  pause: (name) => `pause ${name} (p resumes it)`,
+  wipe: (name) => `wipe the disk of ${name}, including its identity, and restart it`,
+  cut: (name) => `disconnect ${name} from the network (h reconnects it)`,
+  heal: (name) => `reconnect ${name} to the network`,
 };
 
 function refusalOf(playground: Playground, node: PlaygroundNode, action: Action): string | null {
@@ -40,26 +37,30 @@ function refusalOf(playground: Playground, node: PlaygroundNode, action: Action)
   const { name } = node;
   switch (action) {
     case 'kill-etcd':
-      return etcd ? null : `${name} runs no etcd`;
+      return etcd ? null : `etcd is not running on ${name}`;
     case 'kill-e2d':
-      return e2d ? null : `${name} runs no e2d`;
+      return e2d ? null : `e2d is not running on ${name}`;
     case 'power-off':
-      return e2d || etcd ? null : `${name} is off`;
+      return e2d || etcd ? null : `${name} is already off`;
     case 'start':
-      if (paused) return `${name} is paused: p lets it go on`;
-      return e2d ? `the e2d of ${name} runs` : null;
+      if (paused) return `${name} is paused: press p to resume it`;
+      return e2d ? `e2d is already running on ${name}` : null;
     case 'pause':
-      return e2d || etcd ? null : `${name} is off: there is nothing to pause`;
+      return e2d || etcd ? null : `${name} is off and cannot be paused`;
     case 'wipe':
       return null;
     case 'cut':
-      return playground.obstacle ?? (node.isCut ? `${name} is cut off already` : null);
+      return playground.obstacle ?? (node.isCut ? `${name} is already disconnected` : null);
     case 'heal':
-      return node.isCut ? null : `${name} is not cut off`;
+      return node.isCut ? null : `${name} is already connected`;
   }
 }
 
-async function hurt(playground: Playground, node: PlaygroundNode, action: Action): Promise<void> {
+async function injectFault(
+  playground: Playground,
+  node: PlaygroundNode,
+  action: Action,
+): Promise<void> {
   switch (action) {
     case 'kill-etcd':
       return node.killEtcd();

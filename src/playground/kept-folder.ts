@@ -39,9 +39,9 @@ export class KeptDirectory {
     await refuseOthers(folder);
     const lock = await acquireStateLock(folder).catch((cause: unknown) => {
       if (!(cause instanceof E2dError) || cause.code !== 'E2D_ALREADY_RUNNING') throw cause;
-      throw new E2dError(`A playground runs in ${folder} already.`, {
+      throw new E2dError(`A playground is already running in ${folder}.`, {
         code: 'E2D_ALREADY_RUNNING',
-        remedy: 'Quit it, or name another folder.',
+        remedy: 'Quit it, or use another directory.',
         cause,
       });
     });
@@ -66,9 +66,9 @@ export class KeptDirectory {
 async function refuseOthers(folder: string): Promise<void> {
   const names = await readdir(folder);
   if (names.length === 0 || names.includes(listenersFile)) return;
-  throw new E2dError(`${folder} has other files: ${names.slice(0, 3).join(', ')}.`, {
+  throw new E2dError(`${folder} contains unrelated files: ${names.slice(0, 3).join(', ')}.`, {
     code: 'E2D_BAD_CONFIG',
-    remedy: 'Name a folder that is empty or new, or that an earlier playground has kept.',
+    remedy: 'Use a new or empty directory, or one that an earlier playground used with --keep.',
   });
 }
 
@@ -82,8 +82,11 @@ async function listenersIn(folder: string, size: number): Promise<readonly Liste
   }
   const listeners = listenersSchema.parse(JSON.parse(text));
   if (listeners.length === size) return listeners;
-  throw new E2dError(`${folder} has a cluster of ${listeners.length}, not ${size}.`, {
-    code: 'E2D_BAD_CONFIG',
-    remedy: `Give --nodes ${listeners.length}, or another folder.`,
-  });
+  throw new E2dError(
+    `${folder} contains a ${listeners.length}-node cluster, not a ${size}-node cluster.`,
+    {
+      code: 'E2D_BAD_CONFIG',
+      remedy: `Pass --nodes ${listeners.length}, or use another directory.`,
+    },
+  );
 }

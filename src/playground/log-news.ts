@@ -23,8 +23,8 @@ const line = z.object({
 const actions: ReadonlyMap<string, { readonly does: string; readonly becauseDecided?: true }> =
   new Map([
     // The reason for these effects is the decision, which the feed has just shown.
-    ['addLearner', { does: 'asks to be added as a learner', becauseDecided: true }],
-    ['replaceMember', { does: 'asks to take the place of its dead member', becauseDecided: true }],
+    ['addLearner', { does: 'asks to join as a learner', becauseDecided: true }],
+    ['replaceMember', { does: 'asks to replace its dead member', becauseDecided: true }],
     ['launchEtcd', { does: 'starts etcd', becauseDecided: true }],
     ['changeMembership', { does: 'changes the member list' }],
     ['moveDataAside', { does: 'moves its old data aside' }],
@@ -36,16 +36,17 @@ export function fromLog(text: string): string | null {
   if (entry === null) return null;
   const { msg, rule, decision, path, effect, reason, outcome } = entry;
   if (decision !== undefined) {
-    const verb = decision === 'act' ? `decides to ${path ?? 'go on'}` : 'waits';
-    return `${verb}: ${lowered(msg)}${behind(rule)}`;
+    const verb = decision === 'act' ? `decides to ${path ?? 'continue'}` : 'waits';
+    return `${verb}: ${lowered(msg)}${ruleSuffix(rule)}`;
   }
   if (outcome?.refusal !== undefined) {
-    return `holds back: ${outcome.refusal.sentence}${behind(outcome.refusal.rule)}`;
+    return `is blocked: ${outcome.refusal.sentence}${ruleSuffix(outcome.refusal.rule)}`;
   }
   if (effect !== undefined && reason !== undefined) {
     const action = actions.get(effect);
     if (action === undefined) return null;
-    return `${action.does}${action.becauseDecided ? '' : `: ${lowered(reason)}`}${behind(rule)}`;
+    const because = action.becauseDecided ? '' : `: ${lowered(reason)}`;
+    return `${action.does}${because}${ruleSuffix(rule)}`;
   }
   // The playground gets cluster events from the status reports instead.
   if (entry.news !== undefined) return null;
@@ -57,7 +58,7 @@ function parse(text: string): z.infer<typeof line> | null {
   return line.safeParse(jsonOrNull(text)).data ?? null;
 }
 
-function behind(rule: string | null | undefined): string {
+function ruleSuffix(rule: string | null | undefined): string {
   return rule === null || rule === undefined ? '' : ` (rule ${rule})`;
 }
 

@@ -29,20 +29,20 @@ const namespaceFolder = '/run/netns';
 export function partitionBlocker(): string | null {
   if (process.getuid?.() !== 0) {
     return (
-      'Cutting a node off takes network namespaces: start the playground as root, ' +
-      'or in a user namespace (unshare -rnm) as its page in the documents shows.'
+      'Network partitions require network namespaces. Run the playground as root, or in a user ' +
+      'namespace (unshare -rnm) as its documentation shows.'
     );
   }
   if (spawnSync('ip', ['-V'], { stdio: 'ignore' }).status !== 0) {
-    return 'Cutting a node off takes the program ip: install iproute2.';
+    return 'Network partitions require the ip command. Install iproute2.';
   }
   const name = `e2d-${randomBytes(3).toString('hex')}-probe`;
   const made = spawnSync('ip', ['netns', 'add', name], { stdio: 'ignore' }).status === 0;
   spawnSync('ip', ['netns', 'delete', name], { stdio: 'ignore' });
   return made
     ? null
-    : 'Cutting a node off takes network namespaces, which this machine refuses to make: ' +
-        'run the playground outside of the container, or in a privileged one.';
+    : 'Network partitions require network namespaces, which cannot be created here. Run the ' +
+        'playground outside the container, or in a privileged one.';
 }
 
 /** Removes leftover namespaces. The processes in them must have exited. */

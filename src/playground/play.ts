@@ -45,7 +45,7 @@ export async function play(options: PlayOptions): Promise<boolean> {
     if (end === hungUp) screen.abandon();
     else {
       screen.close();
-      options.output.write(`${farewell(playground)}\n`);
+      options.output.write(`${exitMessage(playground)}\n`);
     }
     return end !== hungUp;
   } finally {
@@ -55,10 +55,10 @@ export async function play(options: PlayOptions): Promise<boolean> {
   }
 }
 
-function farewell({ keptIn }: Playground): string {
+function exitMessage({ keptIn }: Playground): string {
   return keptIn === null
-    ? 'Ending every process and removing every file of the playground.'
-    : `Ending every process of the playground. Its data stays in ${keptIn}.`;
+    ? 'Stopping all playground processes and removing their files.'
+    : `Stopping all playground processes. The data is kept in ${keptIn}.`;
 }
 
 class Play {

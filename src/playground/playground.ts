@@ -47,8 +47,7 @@ interface Places {
   readonly door: ClientProxy;
 }
 
-const keptClusterPartitionMessage =
-  'A cluster that is kept has no cables to cut: leave --keep out for that.';
+const keptClusterPartitionMessage = 'Network partitions are not available with --keep.';
 
 /** A real local cluster for fault injection. It cleans up everything except a kept directory. */
 export class Playground {

@@ -38,7 +38,7 @@ export async function killAndWait(pid: number, withinMs = 10_000): Promise<void>
   signal(pid, 'SIGKILL');
   while (isRunning(pid)) {
     if (performance.now() - startedMs > withinMs) {
-      throw new Error(`process ${pid} did not end within ${withinMs / 1000} s of SIGKILL`);
+      throw new Error(`process ${pid} did not exit within ${withinMs / 1000} s of SIGKILL`);
     }
     await pause(5);
   }

@@ -23,8 +23,8 @@ export function chosenLines({ nodes, selected }: PlaygroundView, columns: number
   const node = nodes[selected];
   if (node === undefined) return [];
   const { name, own } = node;
-  if (own === null) return [[piece(`${name} does not answer.`, 'faint')], [], []];
-  const state = wrap(`${name} is in ${own.state}`, columns).slice(0, 2);
+  if (own === null) return [[piece(`${name} is not responding.`, 'faint')], [], []];
+  const state = wrap(`${name} is in state ${own.state}`, columns).slice(0, 2);
   const lines = [...state, ...wrap(`next: ${own.outlook}`, columns)];
   // Always use the same number of lines, so that the content below does not jump.
   return Array.from({ length: 3 }, (_, index): Line => [piece(lines[index] ?? '', 'faint')]);
@@ -54,7 +54,7 @@ function processesOf({ processes, isCut }: NodeView): Piece {
   const cut = isCut ? piece('cut off', 'warn') : null;
   if (e2d && etcd) return cut ?? piece('e2d, etcd', 'good');
   if (!e2d && !etcd) return piece('off', 'bad');
-  return piece(e2d ? 'e2d alone' : 'etcd alone', 'warn');
+  return piece(e2d ? 'e2d only' : 'etcd only', 'warn');
 }
 
 function roleOf({ role }: NodeView): Piece {

@@ -23,7 +23,7 @@ export function renderPlayground(view: PlaygroundView, { columns, rows, colour }
     : [
         titleLine(view, columns),
         ...writeLines(view, columns),
-        [piece(`your own client: ${view.clientAddress}`, 'faint')],
+        [piece(`client endpoint: ${view.clientAddress}`, 'faint')],
         ...nodeLines(view, columns),
         ...(rows >= 24 ? [[], ...chosenLines(view, columns)] : []),
         [],
@@ -45,7 +45,7 @@ function titleLine(view: PlaygroundView, columns: number): Line {
     lost: piece('quorum LOST', 'bad'),
     unknown: piece('no quorum yet', 'warn'),
   };
-  const leads = leader === null ? piece('no leader', 'warn') : piece(`${leader} leads`);
+  const leads = leader === null ? piece('no leader', 'warn') : piece(`leader ${leader}`);
   return [
     piece(columns < 60 ? 'e2d' : 'e2d playground', 'title'),
     piece(columns < 60 ? '  ' : `  ${nodes.length === 1 ? '1 node' : `${nodes.length} nodes`}  `),
@@ -78,16 +78,16 @@ function sparkline(rates: readonly number[], width: number): string {
 
 const allKeys = [
   ['1-5 ↑↓', 'select a node'],
-  ['k', 'kill its etcd (SIGKILL); its e2d starts it again'],
-  ['K', 'kill its e2d (SIGKILL); its etcd goes on without it'],
-  ['x', 'power off: kill both'],
-  ['r', 'start its e2d again'],
-  ['p', 'pause both processes, or let them go on'],
-  ['w', 'wipe: power off, a new empty disk (data and identity are gone), start again'],
-  ['c', 'cut its network cable'],
-  ['h', 'heal: plug it in again'],
-  ['?', 'this page'],
-  ['q', 'quit; nothing is left behind'],
+  ['k', 'kill etcd (SIGKILL); e2d restarts it'],
+  ['K', 'kill e2d (SIGKILL); etcd keeps running'],
+  ['x', 'power off: kill both processes'],
+  ['r', 'start e2d again'],
+  ['p', 'pause or resume both processes'],
+  ['w', 'wipe: power off, erase the data and identity, start again'],
+  ['c', 'cut: disconnect it from the network'],
+  ['h', 'heal: reconnect it to the network'],
+  ['?', 'show this help'],
+  ['q', 'quit and clean up'],
 ] as const;
 
 function helpLines(columns: number): Line[] {

@@ -20,14 +20,14 @@ function quorumNews(before: StatusReport, after: StatusReport): string[] {
 /** Only the leader reports this, because the other nodes would repeat it. */
 function leaderNews(before: StatusReport, after: StatusReport): string[] {
   const { name } = after.node;
-  return after.leader === name && before.leader !== name ? ['leads the cluster now'] : [];
+  return after.leader === name && before.leader !== name ? ['is now the leader'] : [];
 }
 
 function standingNews(before: StatusReport, after: StatusReport): string[] {
   const [was, is] = [before.node.state, after.node.state].map((state) =>
     /standing\.voting/.test(state),
   );
-  return is === true && was === false ? ['is a voting member, its etcd healthy'] : [];
+  return is === true && was === false ? ['is a healthy voter'] : [];
 }
 
 /** Only the leader reports this, because its member list is always current. */
@@ -36,13 +36,16 @@ function memberNews(before: readonly MemberReport[], after: readonly MemberRepor
   const had = new Map(before.map((member) => [member.id, member]));
   const has = new Set(after.map(({ id }) => id));
   return [
-    ...before.filter(({ id }) => !has.has(id)).map((one) => `sees ${called(one)} off the list`),
+    ...before
+      .filter(({ id }) => !has.has(id))
+      .map((one) => `reports that ${called(one)} was removed`),
     ...after.flatMap((member) => {
       const earlier = had.get(member.id);
       if (earlier === undefined) {
-        return [`sees ${called(member)} on the list${member.learner ? ', a learner' : ''}`];
+        return [`reports that ${called(member)} was added${member.learner ? ' as a learner' : ''}`];
       }
-      if (earlier.learner && !member.learner) return [`sees ${called(member)} vote`];
+      if (earlier.learner && !member.learner)
+        return [`reports that ${called(member)} was promoted to voter`];
       return [];
     }),
   ];

@@ -45,9 +45,10 @@ export class Sandbox {
 /** Throws `E2D_PLAYGROUND_FOLDER` if the path is too long for Unix sockets below it. */
 export function refuseLongPath(folder: string): void {
   if (Buffer.byteLength(folder) + socketTailBytes <= longestSocketPath) return;
-  throw new E2dError(`The folder ${folder} has too long a path for a playground.`, {
+  throw new E2dError(`The path ${folder} is too long for a playground.`, {
     code: 'E2D_PLAYGROUND_FOLDER',
-    remedy: 'Name a shorter one, by --keep or in TMPDIR: control sockets must fit into 107 bytes.',
+    remedy:
+      'Set a shorter one with --keep or TMPDIR. Control socket paths are limited to 107 bytes.',
   });
 }
 

@@ -13,7 +13,7 @@ const writesWithinMs = 20_000;
 export function formCluster(playground: Playground, step: Step): Promise<readonly Member[]> {
   const { nodes, writer } = playground;
   return step({
-    does: `Start ${nodes.length} nodes on this machine, none of which has data`,
+    does: `Start ${nodes.length} empty nodes on this machine`,
     expects: `one cluster of ${nodes.length} voters within 60 s`,
     act: async () => {
       const members = await allHealthy(playground);
@@ -54,7 +54,7 @@ export async function leaderAndFollowers(playground: Playground): Promise<{
   const leader = await until(() => playground.leaderAmong(playground.nodes), {
     signal: playground.signal,
     withinMs: leaderWithinMs,
-    otherwise: 'no node led',
+    otherwise: 'no leader was elected',
   });
   return { leader, others: playground.nodes.filter((node) => node !== leader) };
 }
@@ -67,7 +67,7 @@ export async function newLeader(
   const leader = await until(() => playground.leaderAmong(nodes), {
     signal: playground.signal,
     withinMs: leaderWithinMs,
-    otherwise: 'none of the others led',
+    otherwise: 'no new leader was elected',
   });
   await moreWrites(playground, 20);
   return leader;
@@ -76,21 +76,24 @@ export async function newLeader(
 export function ledBy(playground: Playground): (leader: PlaygroundNode) => string {
   return ({ name }) => {
     const { longestGapMs } = playground.writer.figures();
-    return `${name} leads; writes stood still for ${(longestGapMs / 1000).toFixed(1)} s`;
+    return (
+      `${name} is the leader; writes were interrupted for ` +
+      `${(longestGapMs / 1000).toFixed(1)} s`
+    );
   };
 }
 
 /** Throws `StoryFailed` unless these are the same members, by id. */
 export function expectSame(before: readonly Member[], after: readonly Member[]): void {
   if (shown(before) === shown(after)) return;
-  throw new StoryFailed(`the members were ${shown(before)}, and are ${shown(after)}`);
+  throw new StoryFailed(`the members changed from ${shown(before)} to ${shown(after)}`);
 }
 
 async function allHealthy(playground: Playground): Promise<readonly Member[]> {
   return until(() => playground.healthyMembers(), {
     signal: playground.signal,
     withinMs: healthyWithinMs,
-    otherwise: 'not every node was a healthy voter',
+    otherwise: 'not all nodes became healthy voters',
   });
 }
 
@@ -106,15 +109,17 @@ async function moreWrites(playground: Playground, count: number): Promise<void> 
 
 async function checkWrites({ writer }: Playground, step: Step): Promise<void> {
   await step({
-    does: 'Read every acknowledged write back through the quorum',
-    expects: 'all of them, each as it was acknowledged',
+    does: 'Read back every acknowledged write with linearizable reads',
+    expects: 'all writes are present and unchanged',
     act: async () => {
       await writer.stop();
       const { checked, lost } = await writer.check();
       if (lost.length === 0) return checked;
-      throw new StoryFailed(`${lost.length} of ${checked} writes are lost, the first ${lost[0]}`);
+      throw new StoryFailed(
+        `${lost.length} of ${checked} writes were lost, starting with ${lost[0]}`,
+      );
     },
-    found: (checked) => `${checked} of ${checked} are there`,
+    found: (checked) => `${checked} of ${checked} are present`,
   });
 }
 

@@ -16,12 +16,12 @@ const cutForMs = 4_000;
 
 const killLeader: Story = {
   name: 'kill-leader',
-  summary: "The leader's machine loses power and comes back: another leads, and nothing is lost.",
+  summary: 'The leader loses power and restarts. A new leader is elected, and no write is lost.',
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
     await lead(playground, step, {
-      does: `Kill e2d and etcd of the leader, ${leader.name}, with SIGKILL`,
+      does: `Kill e2d and etcd on the leader, ${leader.name}, with SIGKILL`,
       act: () => leader.powerOff(),
       others,
     });
@@ -35,12 +35,13 @@ const killLeader: Story = {
 
 const lostDisk: Story = {
   name: 'lost-disk',
-  summary: 'The leader loses its disk, identity and all: it takes the place of its dead member.',
+  summary:
+    'The leader loses its disk, including its identity. It rejoins and replaces its old member.',
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
     await lead(playground, step, {
-      does: `Take the power and the disk of the leader, ${leader.name}`,
+      does: `Power off the leader, ${leader.name}, and wipe its disk`,
       act: () => leader.loseDisk(),
       others,
     });
@@ -50,25 +51,25 @@ const lostDisk: Story = {
     });
     const kept = after.filter(({ id }) => before.some((member) => member.id === id));
     if (kept.length !== others.length) {
-      throw new StoryFailed(`${kept.length} members kept their id, instead of ${others.length}`);
+      throw new StoryFailed(`${kept.length} members kept their ID, expected ${others.length}`);
     }
   },
 };
 
 const powerCycle: Story = {
   name: 'power-cycle',
-  summary: 'All machines lose power at once and come back: the same cluster goes on.',
+  summary: 'All machines lose power at once and restart. The same cluster resumes.',
   tell: async (playground, step) => {
     const { nodes } = playground;
     const before = await formCluster(playground, step);
     await step({
-      does: 'Kill e2d and etcd of all nodes with SIGKILL',
-      expects: 'silence: no node takes a write',
+      does: 'Kill e2d and etcd on all nodes with SIGKILL',
+      expects: 'no node accepts writes',
       act: async () => {
         await Promise.all(nodes.map((node) => node.powerOff()));
         for (const node of nodes) await expectNoWrites(playground, node);
       },
-      found: () => 'no node takes a write',
+      found: () => 'no node accepts writes',
     });
     const after = await recoverAndCheck(playground, step, {
       does: 'Start all nodes again',
@@ -82,17 +83,17 @@ const powerCycle: Story = {
 
 const pauseStory: Story = {
   name: 'pause',
-  summary: 'The leader freezes, as a virtual machine may, and goes on as if nothing had happened.',
+  summary: 'The leader freezes, like a suspended virtual machine, then resumes as the same member.',
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
     await lead(playground, step, {
-      does: `Pause e2d and etcd of the leader, ${leader.name}, with SIGSTOP`,
+      does: `Pause e2d and etcd on the leader, ${leader.name}, with SIGSTOP`,
       act: async () => leader.pause(),
       others,
     });
     const after = await recoverAndCheck(playground, step, {
-      does: `Let ${leader.name} go on with SIGCONT`,
+      does: `Resume ${leader.name} with SIGCONT`,
       act: async () => leader.resume(),
     });
     expectSame(before, after);
@@ -101,27 +102,27 @@ const pauseStory: Story = {
 
 const partition: Story = {
   name: 'partition',
-  summary: 'The leader is cut off the network: it takes no more writes, and comes back as it was.',
+  summary: 'The leader is partitioned. It stops accepting writes, then rejoins as the same member.',
   needsCuts: true,
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
     await lead(playground, step, {
-      does: `Pull the network cable of the leader, ${leader.name}`,
+      does: `Disconnect the leader, ${leader.name}, from the network`,
       act: async () => playground.cut(leader),
       others,
     });
     await step({
       does: `Write to ${leader.name} for ${cutForMs / 1000} s`,
-      expects: 'that it takes no write, for it has no quorum',
+      expects: 'all writes fail, because it has no quorum',
       act: async () => {
         const untilMs = performance.now() + cutForMs;
         while (performance.now() < untilMs) await expectNoWrites(playground, leader);
       },
-      found: () => 'it takes no write',
+      found: () => 'all writes failed',
     });
     const after = await recoverAndCheck(playground, step, {
-      does: `Plug ${leader.name} in again`,
+      does: `Reconnect ${leader.name}`,
       act: async () => playground.heal(leader),
     });
     expectSame(before, after);
@@ -143,7 +144,7 @@ async function lead(
 ): Promise<void> {
   await step({
     does: hurt.does,
-    expects: 'another leader, and writes, within 20 s',
+    expects: 'a new leader that accepts writes within 20 s',
     act: async () => {
       playground.writer.forgetGaps();
       await hurt.act();
@@ -154,6 +155,6 @@ async function lead(
 }
 
 async function expectNoWrites(playground: Playground, node: PlaygroundNode): Promise<void> {
-  if (await playground.takesWrites(node)) throw new StoryFailed(`${node.name} took a write`);
+  if (await playground.takesWrites(node)) throw new StoryFailed(`${node.name} accepted a write`);
   await pause(100, null, { signal: playground.signal });
 }

@@ -72,7 +72,7 @@ function lastWords(playground: Playground): string[] {
   return playground.nodes.flatMap((node) => {
     const { state, path } = playground.reportOf(node)?.node ?? { state: 'no answer', path: null };
     return [
-      `   ${node.name}: ${state}${path === null ? '' : `, by ${path}`}; it logged last:`,
+      `   ${node.name}: ${state}${path === null ? '' : `, by ${path}`}; last log lines:`,
       ...node.lastLines.slice(-10).map((line) => `     ${line.slice(0, 400)}`),
     ];
   });

@@ -104,7 +104,7 @@ export class Writer {
         failures.push(error);
       }
     }
-    throw new AggregateError(failures, 'no member could be read through the quorum');
+    throw new AggregateError(failures, 'linearizable reads failed on every member');
   }
 
   async #write(): Promise<void> {

@@ -122,6 +122,6 @@ type Name = Parameters<typeof nameOfSegment>[0];
 function renamed(key: string, change: (name: Name) => Partial<Name>): string {
   const folder = key.slice(0, key.lastIndexOf('/') + 1);
   const name = parseSegmentName(key.slice(folder.length));
-  if (name === null) throw new Error(`${key} is no segment`);
+  if (name === null) throw new Error(`${key} is not a segment`);
   return `${folder}${nameOfSegment({ ...name, ...change(name) })}`;
 }

@@ -6,7 +6,7 @@ import { Coverage, countMarks, markedCharts } from './coverage.ts';
 
 /** etcd exit reasons that no seed causes. */
 const exits = ['corrupt-data', 'removed-from-cluster', 'member-mismatch'];
-const fault = { code: 'put', message: 'put by hand' };
+const fault = { code: 'put', message: 'injected for coverage' };
 
 const orders = ['approve', 'goBack', 'rebuild', 'callOff'].map((kind) => ({
   kind,

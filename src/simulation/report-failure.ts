@@ -13,14 +13,14 @@ export function failureLines(result: ScenarioResult): readonly string[] {
       ({ rule, sentence, atMs }) => `  ${rule} at ${(atMs / 1_000).toFixed(1)}s: ${sentence}`,
     ),
     ...remedyLines(result),
-    'The last transitions:',
+    'Last transitions:',
     ...tail.map((line) => `  ${line}`),
     `Reproduce it: npm run simulate -- --seed ${seed}`,
   ];
 }
 
 export function remedyLines({ remedies }: ScenarioResult): readonly string[] {
-  return remedies.length === 0 ? [] : ['The operator:', ...remedies.map((line) => `  ${line}`)];
+  return remedies.length === 0 ? [] : ['Operator actions:', ...remedies.map((line) => `  ${line}`)];
 }
 
 /** Returns one line for each fault of a list. */

@@ -110,16 +110,17 @@ export class SimulatedHost implements Host {
 
   surveyData(): Promise<HostSurvey> {
     return this.#ask(({ disk, isDamageHidden, knowsDisk, reach, world, config, etcd }) => {
-      if (knowsDisk && !disk.isMounted) return unseen('the disk of the data dir is not mounted');
+      if (knowsDisk && !disk.isMounted)
+        return unseen('the disk of the data directory is not mounted');
       const { trouble, stamp } = disk;
       if (trouble === 'EACCES' || trouble === 'EIO') {
-        return unseen(`the data dir cannot be read (${trouble})`);
+        return unseen(`the data directory cannot be read (${trouble})`);
       }
       const abandonedStart = disk.isEmpty && disk.hasLeftovers;
       const seen = { data: dataOn(disk, isDamageHidden, reach), abandonedStart, stamp };
       const url = config.urls.clientAdvertise;
       const isFree = etcd?.isRunning === true || !world.etcd.isTaken(url);
-      return isFree ? seen : { ...seen, occupied: `${url} is taken by another program` };
+      return isFree ? seen : { ...seen, occupied: `${url} is in use by another process` };
     });
   }
 
@@ -277,7 +278,8 @@ export class SimulatedHost implements Host {
     return this.#change((machine) => {
       const { config, disk, address: host, world } = machine;
       const version = launch.settings?.version ?? versionOn(machine);
-      if (machine.etcd?.isRunning) throw new Error('an etcd runs on this data dir already');
+      if (machine.etcd?.isRunning)
+        throw new Error('etcd is already running on this data directory');
       if (machine.launchEnds !== null) {
         const isLater = machine.launchEnds === 'newer-data' && disk.isEmpty;
         return immediatelyExitingEtcd(isLater ? 'bad-flags' : machine.launchEnds, machine.world);
@@ -328,7 +330,7 @@ export class SimulatedHost implements Host {
     return this.#change((machine) => {
       const { trouble } = machine.disk;
       if (trouble === 'EROFS' || trouble === 'EIO') {
-        throw new Error(`${trouble}: the disk takes no writes`);
+        throw new Error(`${trouble}: the disk rejects writes`);
       }
       return act(machine);
     });
@@ -357,7 +359,7 @@ export class SimulatedHost implements Host {
 
 /** Returns an etcd process that exits immediately, as it does with invalid flags. */
 function immediatelyExitingEtcd(kind: EtcdExitKind, world: Machine['world']): EtcdProcess {
-  const reason = { kind, sentence: `etcd ended at once (${kind})` };
+  const reason = { kind, sentence: `etcd exited immediately (${kind})` };
   const exited = world.passed(100).then(() => ({ requested: false, reason }));
   return { pid: 1, exited, stop: () => exited, release: () => undefined };
 }

@@ -101,7 +101,7 @@ export class SimulatedCertificates implements CertificateManager {
         return issuer === null || !accepts(trusted, issuer);
       }),
     );
-    const sentence = `member ${stranger?.id} shows what would be refused`;
+    const sentence = `the certificate of member ${stranger?.id} would be rejected`;
     return { refusal: stranger ? { rule: 'S14', sentence } : null, trustedAnew: [] };
   }
 

@@ -100,7 +100,9 @@ export class AcknowledgedWrites implements Checker {
   #blame({ time }: World, lost: readonly AcknowledgedWrite[]): void {
     const [first] = lost;
     if (first === undefined) return;
-    const sentence = `${lost.length} acknowledged writes are lost, the first of them ${first.key} at revision ${first.revision}`;
+    const sentence =
+      `${lost.length} acknowledged writes are lost, starting with ${first.key} at revision ` +
+      `${first.revision}`;
     this.violations.push({ rule: 'S1', sentence, atMs: time.nowMs() });
   }
 }

@@ -40,7 +40,7 @@ export class Duties implements Checker {
     if (!isClusterHealthy(world)) return;
     const clusterId = world.machines.find(({ isGone }) => !isGone)?.disk.data?.clusterId ?? '';
     if (!world.etcd.durable(clusterId).has(clusterRecordKey)) {
-      this.#blame(world, `${clusterRecordKey} is missing, and nobody writes it again`);
+      this.#blame(world, `${clusterRecordKey} is missing and was not written again`);
     }
     const ready = this.#endpoints
       .filter(({ isReady }) => isReady)
@@ -52,11 +52,11 @@ export class Duties implements Checker {
       running.filter(isReady).length < ready.length
     ) {
       const told = ready.join(', ') || 'nowhere';
-      this.#blame(world, `the cluster is well, and clients in Kubernetes are sent to ${told}`);
+      this.#blame(world, `the cluster is healthy, but Kubernetes clients are sent to ${told}`);
     }
     const phase = world.authorityPhase;
     if (phase !== null && isUnderWay(phase) && !world.machines.some(isForsaken)) {
-      this.#blame(world, `the cluster is well, and its authority is still being changed: ${phase}`);
+      this.#blame(world, `the cluster is healthy, but its CA rotation is still in phase ${phase}`);
     }
     const [{ config } = { config: null }] = world.machines;
     if (config?.snapshots == null) return;
@@ -65,7 +65,7 @@ export class Duties implements Checker {
     const restMs = backupDelayMs === null ? 0 : fullIntervalMs;
     if (ageMs <= restMs + lateIntervals * intervalMs + deputyMs) return;
     const seconds = Math.round(ageMs / 1_000);
-    this.#blame(world, `the cluster is well, and its newest snapshot is ${seconds} s old`);
+    this.#blame(world, `the cluster is healthy, but its newest snapshot is ${seconds} s old`);
   }
 
   #blame({ time }: World, sentence: string): void {

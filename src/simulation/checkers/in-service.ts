@@ -24,8 +24,8 @@ export class InService implements Checker {
     const [first] = missing;
     if (first === undefined) return;
     const sentence =
-      `${missing.length} acknowledged writes are on a disk that is there, and not served, ` +
-      `the first of them ${first.key} at revision ${first.revision}`;
+      `${missing.length} acknowledged writes are on an available disk but are not served, ` +
+      `starting with ${first.key} at revision ${first.revision}`;
     this.violations.push({ rule: 'S2', sentence, atMs: world.time.nowMs() });
   }
 }

@@ -69,13 +69,19 @@ export class Liveness implements Checker {
   #checkSplit(world: World, serving: readonly SimulatedMachine[]): void {
     const ids = world.clusterIds.filter((id) => clustersOf(serving).includes(id));
     if (!ids.slice(0, -1).every((id) => this.#isolation.wasIsolated(id))) {
-      this.#blame(world, `clusters ${ids.join(', ')} all serve, and no isolation explains it`);
+      this.#blame(
+        world,
+        `clusters ${ids.join(', ')} are all serving, and no partition explains it`,
+      );
       return;
     }
     for (const machine of expectedMachines(world).filter((one) => serving.includes(one))) {
       const wait = waitOf(machine);
       if (!isUnresponsive(machine) && wait?.rule === 'S15' && wait.command !== null) continue;
-      this.#blame(world, `two clusters serve, and ${machine.name} does not ask an operator`);
+      this.#blame(
+        world,
+        `two clusters are serving, but ${machine.name} does not ask for an operator`,
+      );
     }
   }
 
@@ -85,15 +91,15 @@ export class Liveness implements Checker {
       ({ disk, dataLost }) => !dataLost && disk.state !== 'unreadable',
     );
     if (isWhole && !isBootstrapBlocked(world)) {
-      return 'no data was lost, but the cluster is not well';
+      return 'no data was lost, but the cluster is not healthy';
     }
     if (unhealthy.some((machine) => hasQuorumOfDisks(world, machine, serving))) {
-      return 'a quorum of disks is there, and their members do not serve';
+      return 'a quorum of disks is available, but their members are not serving';
     }
     if (this.#canRejoin(world, { serving, unhealthy })) {
-      return 'the cluster serves and may replace members, but a node does not rejoin';
+      return 'the cluster is serving and may replace members, but a node has not rejoined';
     }
-    return canRestore(world) ? 'all disks are lost, and an intact backup is not restored' : null;
+    return canRestore(world) ? 'all disks are lost, but an intact backup was not restored' : null;
   }
 
   /**
@@ -180,12 +186,12 @@ function waitOf(machine: SimulatedMachine): StatusReport['waitingFor'] {
 
 export function describeNode(machine: SimulatedMachine): string {
   const { life, name } = machine;
-  if (life === null) return `${name} does not run`;
+  if (life === null) return `${name} is not running`;
   const state = statePath(life.node.driver.snapshot.value);
-  if (isUnresponsive(machine)) return `${name} stands still in ${state}`;
+  if (isUnresponsive(machine)) return `${name} is stuck in ${state}`;
   const wait = waitOf(machine);
   const reason = wait
-    ? `waits by ${wait.rule}: ${wait.sentence}`
-    : 'names no rule that it waits by';
+    ? `is waiting under rule ${wait.rule}: ${wait.sentence}`
+    : 'gives no reason for waiting';
   return `${name} is in ${state}, and ${reason}`;
 }

@@ -52,10 +52,11 @@ export class MemberChanges implements Checker {
   configChanged(event: ConfigChangeEvent): void {
     switch (event.kind) {
       case 'add':
-        this.#blame('S13', event, 'a voter was added that never was a learner');
+        this.#blame('S13', event, 'it was added as a voter without being a learner first');
         break;
       case 'addLearner':
-        if (event.learnersBefore.length > 0) this.#blame('S13', event, 'there is a second learner');
+        if (event.learnersBefore.length > 0)
+          this.#blame('S13', event, 'it was added as a second learner');
         this.#addedAtMs.set(event.memberId, event.atMs);
         this.#checkPersistence(event);
         break;
@@ -73,14 +74,14 @@ export class MemberChanges implements Checker {
   #checkPersistence(event: ConfigChangeEvent): void {
     const lately = [...this.#addedAtMs.values()].filter((atMs) => atMs > event.atMs - 60_000);
     if (lately.length !== learnerAdditionLimit) return;
-    this.#blame('S23', event, `it is the learner number ${lately.length} within a minute`);
+    this.#blame('S23', event, `${lately.length} learners were added within a minute`);
   }
 
   #checkPromotion(event: ConfigChangeEvent): void {
     const lag = event.lagEntries;
     // The leader may have advanced a little since the learner was found to be in sync.
     if (lag === null || lag <= 1_000) return;
-    this.#blame('S13', event, `the learner lacks ${lag} entries`);
+    this.#blame('S13', event, `the learner was promoted while ${lag} entries behind`);
   }
 
   /**
@@ -92,12 +93,13 @@ export class MemberChanges implements Checker {
     if (this.#isOrdered(event)) return;
     const hadMs = atMs - (this.#addedAtMs.get(memberId) ?? Number.NEGATIVE_INFINITY);
     if (!this.#hasItsData(event) || hadMs >= this.#draft.learnerTimeoutMs * tolerance) return;
-    this.#blame('S13', event, `the learner had ${Math.round(hadMs)} ms to catch up`);
+    this.#blame('S13', event, `the learner had only ${Math.round(hadMs)} ms to catch up`);
   }
 
   #checkRemoval(event: ConfigChangeEvent): void {
     const { votersBefore, learnersBefore, memberId } = event;
-    if (learnersBefore.length > 0) this.#blame('S14', event, 'a learner is on its way');
+    if (learnersBefore.length > 0)
+      this.#blame('S14', event, 'it was removed while a learner was joining');
     if (this.#isOrdered(event)) {
       this.#checkFarewell(event);
       return;
@@ -107,11 +109,11 @@ export class MemberChanges implements Checker {
     const left = votersBefore.filter((id) => id !== memberId);
     const healthyLeft = healthyBefore.filter((id) => id !== memberId);
     const after = quorumMargin(healthyLeft.length, left.length);
-    if (before < 0) this.#blame('S11', event, 'quorum was not held before');
+    if (before < 0) this.#blame('S11', event, 'the cluster had no quorum before the removal');
     if (after < 0 || after < before) {
-      this.#blame('S11', event, `the margin goes from ${before} to ${after}`);
+      this.#blame('S11', event, `the quorum margin drops from ${before} to ${after}`);
     }
-    if (healthyBefore.includes(memberId)) this.#blame('S11', event, 'the member is well');
+    if (healthyBefore.includes(memberId)) this.#blame('S11', event, 'it was removed while healthy');
     this.#checkLimit(event);
     this.#checkAbsence(event);
   }
@@ -134,7 +136,11 @@ export class MemberChanges implements Checker {
     const raised = world.machines.map(({ maxRemovalsPerHour }) => maxRemovalsPerHour ?? 0);
     const cap = Math.max(this.#draft.maxRemovalsPerHour, ...raised);
     if (size < cap) return;
-    this.#blame('S14', event, `${size} were removed within the hour, of ${cap} allowed`);
+    this.#blame(
+      'S14',
+      event,
+      `${size} members were already removed within the hour, and the limit is ${cap}`,
+    );
   }
 
   /**
@@ -167,7 +173,11 @@ export class MemberChanges implements Checker {
         this.#awayMs({ ...event, member }) > evidenceMaxAgeMs,
     );
     if (away.length === 0) return;
-    this.#blame('S25', event, `${away.map(({ name }) => name).join()} had been away for long`);
+    this.#blame(
+      'S25',
+      event,
+      `it was removed although ${away.map(({ name }) => name).join()} had long been unreachable`,
+    );
   }
 
   /**
@@ -193,7 +203,11 @@ export class MemberChanges implements Checker {
     if (!this.#hasItsData(event)) return;
     const awayMs = this.#awayMs(event);
     if (awayMs >= this.#draft.healthCheckTimeoutMs * tolerance) return;
-    this.#blame('S11', event, `it has its data, and was away for ${Math.round(awayMs)} ms`);
+    this.#blame(
+      'S11',
+      event,
+      `it still has its data and was unreachable for only ${Math.round(awayMs)} ms`,
+    );
   }
 
   /** Tells whether a machine has the member's data. An older copy does not count (S2). */

@@ -34,15 +34,15 @@ export class NewLineage implements Checker {
         continue;
       }
       if (lineage !== origin.planId)
-        blame(`it says that it is of ${lineage}, not ${origin.planId}`);
+        blame(`its record has lineage ${lineage}, not ${origin.planId}`);
       for (const [key, { modRevision }] of keys) {
         if (!key.startsWith(volatilePrefix) || modRevision > origin.revision) continue;
-        blame(`${key} is left of the cluster that the snapshot is of`);
+        blame(`${key} is left over from the snapshot's cluster`);
       }
       const marker = keys.get(snapshotMarkerKey);
       if (marker === undefined && wereKeysDeleted(world, clusterId)) continue;
       if (marker === undefined || textIn(marker.value, 'sha256') !== origin.keyspace.sha256) {
-        blame(`${snapshotMarkerKey} does not tell what it was restored from`);
+        blame(`${snapshotMarkerKey} does not identify the restored snapshot`);
       }
     }
   }
@@ -56,7 +56,7 @@ export class NewLineage implements Checker {
     this.#blame(
       world,
       'S5',
-      `${clusterId} began at revision ${revision}, and ${highest} was shown`,
+      `${clusterId} started at revision ${revision}, but clients had already seen ${highest}`,
     );
   }
 

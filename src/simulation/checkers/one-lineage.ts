@@ -57,7 +57,7 @@ export class OneLineage implements Checker {
   #checkEmpty({ store, time }: World, clusterId: ClusterId): void {
     const [held] = store?.snapshots ?? [];
     if (held === undefined) return;
-    const sentence = `cluster ${clusterId} began empty, and the store holds ${held.id}`;
+    const sentence = `cluster ${clusterId} started empty, but the backup store contains ${held.id}`;
     this.violations.push({ rule: 'S4', sentence, atMs: time.nowMs() });
   }
 
@@ -81,8 +81,8 @@ export class OneLineage implements Checker {
         backAtMs.set(clusterId, sinceMs);
         if (mayContinue.has(clusterId)) continue;
         if (replaced.has(clusterId) && atMs - sinceMs <= stepDownMs) continue;
-        const successor = `${current}, which follows it`;
-        const sentence = `cluster ${clusterId} acknowledges writes beside ${successor}`;
+        const successor = `its successor ${current}`;
+        const sentence = `cluster ${clusterId} acknowledges writes alongside ${successor}`;
         this.violations.push({ rule: 'S7', sentence, atMs });
         return;
       }

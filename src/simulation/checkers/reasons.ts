@@ -36,7 +36,7 @@ export class Reasons implements Checker {
       if (observers.has(effect.src)) continue;
       const { sentence: why = '' } = ownReasonOf(effect) ?? {};
       if (why.length >= minReasonLength) continue;
-      const sentence = `${machine.name} began ${effect.id} without a reason`;
+      const sentence = `${machine.name} started ${effect.id} without a reason`;
       this.violations.push({ rule: 'reason', sentence, atMs: machine.world.time.nowMs() });
     }
   }

@@ -54,7 +54,7 @@ export class Replay implements Checker {
     }
     const live = entries.at(-1)?.snapshot;
     const isSame = JSON.stringify(current?.context) === JSON.stringify(live?.context);
-    return isSame ? null : `${machine.name} ends in another context`;
+    return isSame ? null : `${machine.name} ends with a different context`;
   }
 
   #countStates(snapshot: NodeSnapshot): void {

@@ -72,8 +72,8 @@ export class Restores implements Checker {
       if (found !== null && wanted.includes(found)) continue;
       // An operator's choice of snapshot overrides a failed listing.
       if (snapshot !== undefined && this.#requested.has('approve')) continue;
-      const what = snapshot === undefined ? 'a new cluster' : `to restore ${snapshot.id}`;
-      this.#blame('S1', `${machine.name} agrees on ${what}, and found the store ${found}`);
+      const what = snapshot === undefined ? 'to create a new cluster' : `to restore ${snapshot.id}`;
+      this.#blame('S1', `${machine.name} agreed ${what}, although the backup store was ${found}`);
     }
   }
 
@@ -93,23 +93,23 @@ export class Restores implements Checker {
     if (parseRestorePointName(order.snapshotId).revision === keyspace.revision) return;
     this.#blame(
       'S4',
-      `${machine} was told ${order.snapshotId}, and took ${snapshotId} (${keyspace.sha256})`,
+      `${machine} was asked for ${order.snapshotId}, but chose ${snapshotId} (${keyspace.sha256})`,
     );
   }
 
   #checkWay(machine: SimulatedMachine, plan: BootstrapPlan): void {
     const { name, disk, identity } = machine;
     if (disk.staged?.planId !== plan.id) {
-      this.#blame('S4', `${name} makes way for plan ${plan.id}, whose data is not ready`);
+      this.#blame('S4', `${name} began installing plan ${plan.id} before its data was staged`);
     }
     if (identity?.plan?.plan.id !== plan.id || identity.plan.stage !== 'launched') {
-      this.#blame('S4', `${name} makes way for plan ${plan.id}, to which it has not agreed`);
+      this.#blame('S4', `${name} began installing plan ${plan.id} without agreeing to it`);
     }
     const { replaces } = plan.snapshot ?? {};
     if (replaces !== undefined && this.#world().givenUp.has(replaces)) return;
     for (const holder of this.#world().machines) {
       if (!this.#holdsOldData(holder, plan)) continue;
-      const sentence = `${name} restores by plan ${plan.id}, and ${holder.name} has its data`;
+      const sentence = `${name} restores plan ${plan.id}, but ${holder.name} still has its data`;
       this.#blame('S2', sentence);
     }
   }
@@ -140,7 +140,7 @@ export class Restores implements Checker {
     if (isIt || this.#told.has(data)) return;
     this.#told.add(data);
     const found = origin === null ? 'nothing' : `${origin.keyspace.sha256} by ${origin.planId}`;
-    this.#blame('S4', `${name} restored ${found}, and plan ${plan.id} another content`);
+    this.#blame('S4', `${name} restored ${found}, but plan ${plan.id} specifies different content`);
   }
 
   /** Must be called frequently. */

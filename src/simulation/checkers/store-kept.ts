@@ -49,15 +49,18 @@ export class BackupRetentionChecker implements Checker {
     const record = store.objects.get(recordKey(id));
     const data = store.objects.get(dataKey(id));
     if (record?.kind !== 'record' || data?.kind !== 'data') {
-      this.#blame(`${id} shows, and is not complete`);
+      this.#blame(`${id} is listed but incomplete`);
       return;
     }
     const own = lineageIn(data.keyspace);
     if (record.record.lineage !== lineage || own !== lineage) {
-      this.#blame(`${id} went into lineage ${record.record.lineage}, and its cluster is of ${own}`);
+      this.#blame(
+        `${id} was stored under lineage ${record.record.lineage}, but its cluster has lineage ` +
+          `${own}`,
+      );
     }
     if (data.keyspace.sha256 !== record.record.content.sha256) {
-      this.#blame(`${id} has another content than its record says`);
+      this.#blame(`the content of ${id} does not match its record`);
     }
   }
 
@@ -67,7 +70,7 @@ export class BackupRetentionChecker implements Checker {
     if (key !== metaKey(id) || record?.kind !== 'record') return;
     const theirs = record.record.lineage;
     if (theirs !== lineage) {
-      this.#blame(`${id} of ${theirs} was let go by ${lineage}`);
+      this.#blame(`${id} of lineage ${theirs} was pruned by lineage ${lineage}`);
       return;
     }
     this.#checkAge(id);
@@ -75,10 +78,11 @@ export class BackupRetentionChecker implements Checker {
       .filter(isE2dEntry)
       .filter((entry) => entry.record.lineage === lineage)
       .sort(byHistory);
-    if (this.#isNewest(id, own)) this.#blame(`${id}, the newest of ${lineage}, was let go`);
+    if (this.#isNewest(id, own))
+      this.#blame(`${id}, the newest snapshot of ${lineage}, was pruned`);
     const proven = own.filter(({ proof }) => proof?.outcome === 'proven');
     if (this.#isNewest(id, proven)) {
-      this.#blame(`${id}, the newest proven one of ${lineage}, was let go`);
+      this.#blame(`${id}, the newest restore-tested snapshot of ${lineage}, was pruned`);
     }
   }
 
@@ -106,7 +110,7 @@ export class BackupRetentionChecker implements Checker {
     const ageMs = time.nowMs() - (this.#finishedMs.get(id) ?? 0);
     const shorterMs = this.#skewsMs.size > 1 ? dayMs : uploadMs;
     if (ageMs + shorterMs >= retention.allMs) return;
-    const sentence = `${id} was let go ${Math.round(ageMs / 1_000)} s after it was taken`;
+    const sentence = `${id} was pruned ${Math.round(ageMs / 1_000)} s after it was taken`;
     this.violations.push({ rule: 'S21', sentence, atMs: time.nowMs() });
   }
 

@@ -48,8 +48,8 @@ export class StoredChanges implements Checker {
       .flatMap(([, { changes }]) => changes)
       .filter((change) => !writesOf([change]).every((write) => has.has(write)));
     if (lacking === undefined) return;
-    const stored = `without revision ${lacking.revision}, which is stored`;
-    this.#blame('S1', `${machine} chose revision ${keyspace.revision} by itself, ${stored}`);
+    const stored = `without revision ${lacking.revision}, which is backed up`;
+    this.#blame('S1', `${machine} automatically chose revision ${keyspace.revision}, ${stored}`);
   }
 
   finish(world: World): void {
@@ -68,7 +68,7 @@ export class StoredChanges implements Checker {
     if (intactSnapshots(store).some((one) => writesFrom(one, store).includes(write))) return;
     const seconds = Math.round((time.nowMs() - due.atMs) / 1_000);
     const what = `revision ${due.revision}, written ${seconds} s ago`;
-    this.#blame('liveness', `the cluster is well, and its store does not lead to ${what}`);
+    this.#blame('liveness', `the cluster is healthy, but its backup cannot restore ${what}`);
   }
 
   #blame(rule: Violation['rule'], sentence: string): void {

@@ -13,10 +13,14 @@ export class Strangers implements Checker {
   finish(world: World): void {
     for (const [clusterId, disk] of world.strangers) {
       const done = doneTo(disk, world.neighbourRecords.get(clusterId));
-      if (done !== null) this.#blame(world, `cluster ${clusterId} is somebody else's, and ${done}`);
+      if (done !== null)
+        this.#blame(world, `cluster ${clusterId} is an unrelated cluster, but ${done}`);
       for (const { name, identity } of world.machines) {
         if (identity?.clusterId !== clusterId) continue;
-        this.#blame(world, `${name} takes itself for a member of ${clusterId}, which is not ours`);
+        this.#blame(
+          world,
+          `${name} considers itself a member of the unrelated cluster ${clusterId}`,
+        );
       }
     }
   }

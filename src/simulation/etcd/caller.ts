@@ -96,7 +96,7 @@ class Call<T> {
   }
 
   abort(): void {
-    this.#finish(new EtcdFault('aborted', 'The call was ended by its caller.'));
+    this.#finish(new EtcdFault('aborted', 'The request was cancelled.'));
   }
 
   /** Runs the next step of the call after a delay, unless the deadline comes first. */
@@ -113,7 +113,7 @@ class Call<T> {
   #wait(): void {
     const { clock } = this.#input.world;
     clock.clearTimeout(this.#timer);
-    const fail = () => this.#finish(new EtcdFault('deadline', 'No answer came in time.'));
+    const fail = () => this.#finish(new EtcdFault('deadline', 'The request timed out.'));
     this.#timer = clock.setTimeout(fail, Math.max(0, this.#deadlineMs - clock.nowMs()));
   }
 
@@ -134,7 +134,7 @@ class Call<T> {
 
   /** The connection is refused or closed. */
   #refused(): void {
-    this.#back(0, new EtcdFault('unavailable', 'Nothing answers there.'));
+    this.#back(0, new EtcdFault('unavailable', 'The connection was refused.'));
   }
 
   #answered({ clusterId }: RaftMember, answer: Answer<T> | EtcdFault): void {

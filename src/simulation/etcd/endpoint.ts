@@ -118,7 +118,7 @@ function roles() {
 }
 
 function unsupported(call: string): EtcdFault {
-  return new EtcdFault('unknown', `The simulated etcd has no ${call}.`);
+  return new EtcdFault('unknown', `The simulated etcd does not support ${call}.`);
 }
 
 function keys({ call, nextLeaseId }: Calls) {

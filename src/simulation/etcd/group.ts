@@ -212,7 +212,7 @@ export class RaftGroup implements RaftNetwork {
   }
 
   #end({ process }: RaftMember): void {
-    const sentence = 'This member was removed from the cluster and cannot come back.';
+    const sentence = 'This member was removed from the cluster and cannot rejoin.';
     process.end('removed-from-cluster', sentence);
   }
 }

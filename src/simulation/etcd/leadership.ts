@@ -48,7 +48,7 @@ function hear(net: RaftNetwork, peer: RaftMember, leader: RaftMember): void {
   if (leading === null || !follow(net, peer, { leader, term: leading.term })) return;
   const commit = Math.min(progressOf(leading, peer.id).match, data.commit);
   if (commit > lastIndex(peer.data)) {
-    const sentence = `The cluster counts on entry ${commit}, which this disk no longer has.`;
+    const sentence = `This member's disk is missing the acknowledged entry ${commit}.`;
     peer.process.end('corrupt-data', sentence);
   } else peer.commitTo(commit);
 }

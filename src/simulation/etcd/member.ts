@@ -111,12 +111,12 @@ export class RaftMember {
   /** Returns whether a disk write succeeds, and stops the process if it fails. */
   write(): boolean {
     if (this.disk.data !== this.data) {
-      this.process.end('crashed', 'The data dir went away under etcd.');
+      this.process.end('crashed', 'The data directory disappeared while etcd was running.');
     } else if (this.disk.full) {
-      this.process.end('disk-full', 'The disk that holds the data dir is full.');
+      this.process.end('disk-full', 'The disk of the data directory is full.');
     } else if (this.disk.trouble === 'EIO' || this.disk.trouble === 'EROFS') {
       // EACCES has no effect here, because permissions are not checked on open files.
-      this.process.end('crashed', `The disk takes no writes (${this.disk.trouble}).`);
+      this.process.end('crashed', `The disk rejects writes (${this.disk.trouble}).`);
     }
     return this.process.isRunning;
   }

@@ -88,7 +88,7 @@ export class EtcdModel {
     this.#disks.add(options.disk);
     const startUpMs = this.#options.startUpMs ?? 100;
     if (taken) {
-      const sentence = 'Another program uses its address.';
+      const sentence = 'The address is already in use.';
       process.later(startUpMs, () => process.end('port-taken', sentence));
       return process;
     }

@@ -73,7 +73,7 @@ export class SimulatedProcess implements EtcdProcess {
     this.#requested ||= !asCrash;
     this.whenActive(() => {
       this.onStop();
-      this.later(orderlyEndMs, () => this.end('stopped', 'etcd was told to stop and did.'));
+      this.later(orderlyEndMs, () => this.end('stopped', 'etcd stopped on request.'));
     });
     const timer = this.#clock.setTimeout(() => this.kill(), graceMs);
     await this.exited;

@@ -46,14 +46,18 @@ export function startUp(start: StartUp): void {
   const { process, options, run } = start;
   const { disk, launch, name, peerUrl } = options;
   const end = (kind: EtcdExitKind, sentence: string) => process.end(kind, sentence);
-  if (disk.trouble === 'EIO') return void end('crashed', 'The disk fails to read the data dir.');
+  if (disk.trouble === 'EIO')
+    return void end('crashed', 'Reading the data directory failed with an I/O error.');
   if (disk.trouble !== null) {
-    return void end('data-dir-permissions', `etcd may not use its data dir (${disk.trouble}).`);
+    return void end(
+      'data-dir-permissions',
+      `etcd cannot access its data directory (${disk.trouble}).`,
+    );
   }
   if (disk.state === 'unreadable') {
-    return void end('corrupt-data', 'The log of this member is damaged and etcd cannot use it.');
+    return void end('corrupt-data', "This member's WAL is damaged, and etcd cannot use it.");
   }
-  if (disk.full) return void end('disk-full', 'The disk that holds the data dir is full.');
+  if (disk.full) return void end('disk-full', 'The disk of the data directory is full.');
   if (disk.data !== null) return void run(disk.data);
   const planned = parseInitialCluster(launch.initialCluster);
   const own = planned.find((entry) => entry.name === name);
@@ -111,7 +115,8 @@ function join(start: StartUp, planned: readonly PlannedMember[], end: End): void
     if (peer === null) {
       return end(
         'peers-unreachable',
-        'No member of the cluster to join answers this one. With TLS they may refuse its certificate: their etcd.log says so.',
+        'This member cannot reach any member of the cluster it is joining. With TLS, they may ' +
+          'be rejecting its certificate: check their etcd.log.',
       );
     }
     const { members } = peer.config;
@@ -119,7 +124,10 @@ function join(start: StartUp, planned: readonly PlannedMember[], end: End): void
       planned.some(({ urls: told }) => told.some((url) => member.peerUrls.includes(url)));
     const own = members.find(({ peerUrls }) => peerUrls.includes(options.peerUrl));
     if (members.length !== planned.length || !members.every(matches) || own === undefined) {
-      return end('member-mismatch', "The cluster's member list is not the one it was told.");
+      return end(
+        'member-mismatch',
+        "The cluster's member list does not match the one that this member was started with.",
+      );
     }
     if (options.version !== undefined && isOlder(options.version, peer.version)) {
       return end('member-mismatch', `etcd is incompatible with the running cluster's version.`);

@@ -30,7 +30,8 @@ export async function watch(call: Call, { from, signal }: WatchOptions) {
 /** Answers once there are events from this revision on. */
 function eventsFrom(from: number, watched: RaftMember): Service<WatchAnswer> {
   return (_net, member, reply) => {
-    if (member !== watched) return reply(new EtcdFault('unavailable', 'The connection ended.'));
+    if (member !== watched)
+      return reply(new EtcdFault('unavailable', 'The connection was closed.'));
     const look = () => {
       const { revision, history } = member.machine;
       if (revision < from) return member.whenApplied(member.applied + 1, look);

@@ -48,7 +48,7 @@ const watchMs = 30_000;
 /** Runs `e2d recover` or `e2d restore` with the real command's decisions, and confirms it. */
 export async function runE2d(world: World, machine: SimulatedMachine, args: readonly string[]) {
   const report = statusOf(machine);
-  if (report === null) throw refused('e2d does not run here.', 'Start it.');
+  if (report === null) throw refused('e2d is not running on this machine.', 'Start it.');
   const invocation = invocationOf(args);
   const node = { machine, report };
   const request = await (args[0] === 'recover' ? recover : restore)(node, invocation);
@@ -138,7 +138,7 @@ async function restore({ machine, report }: Node, invocation: Invocation): Promi
 }
 
 function submit(world: World, { life, name }: SimulatedMachine, { order, loss }: Request): void {
-  if (life === null) throw refused('e2d does not run here.', 'Start it.');
+  if (life === null) throw refused('e2d is not running on this machine.', 'Start it.');
   const { driver } = life.node;
   const obstacle = refuseRestoreRequest(driver.snapshot.context, order);
   if (obstacle !== null) throw refused(`${obstacle}.`, 'Nothing was changed.');

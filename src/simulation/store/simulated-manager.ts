@@ -89,7 +89,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   }
 
   openControl(): Promise<never> {
-    return Promise.reject(new Error('No other tool orders a simulated cluster about.'));
+    return Promise.reject(new Error('Control files are not simulated.'));
   }
 
   scheduledAtMs(): null {
@@ -132,7 +132,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const past = { ...listed, ...changes };
     const cluster = await readClusterRecord(endpoint, { signal });
     if (cluster?.lineage !== lineage) {
-      throw new E2dError(`The cluster is of lineage ${cluster?.lineage}, not ${lineage}.`, {
+      throw new E2dError(`The cluster has lineage ${cluster?.lineage}, not ${lineage}.`, {
         code: 'E2D_WRONG_LINEAGE',
       });
     }
@@ -288,5 +288,5 @@ function positionOf({ revision, raftTerm, raftAppliedIndex }: MemberStatus): Log
 }
 
 function corrupt(id: string): E2dError {
-  return new E2dError(`${id} is not what was written.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
+  return new E2dError(`${id} is corrupt.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
 }

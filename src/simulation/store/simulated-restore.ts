@@ -40,7 +40,7 @@ export async function choose(
   if (order?.kind === 'rebuild' && order.snapshotId === null) {
     const { data, state } = parts.life.machine.disk;
     if (data === null || state !== 'readable') {
-      throw new E2dError('The data of this node cannot be taken.', { code: 'E2D_RESTORE_FAILED' });
+      throw new E2dError("This node's data cannot be read.", { code: 'E2D_RESTORE_FAILED' });
     }
     const keyspace = keyspaceOn(data);
     const { sha256, revision } = keyspace;
@@ -112,7 +112,7 @@ export function openBackup(parts: RestoreParts): Promise<BackupReader> {
 
 function contentOf(id: string, contents: ReadonlyMap<string, Keyspace>): Keyspace {
   const keyspace = contents.get(id);
-  if (keyspace === undefined) throw new Error(`${id} was chosen unopened`);
+  if (keyspace === undefined) throw new Error(`${id} was chosen without being opened`);
   return keyspace;
 }
 
@@ -121,13 +121,13 @@ export async function fetchPlanned(
   { snapshot }: BootstrapPlan,
   parts: RestoreParts,
 ): Promise<Keyspace> {
-  if (snapshot === undefined) throw new Error('The plan pins no snapshot.');
+  if (snapshot === undefined) throw new Error('The plan does not specify a snapshot.');
   const backup = await openBackup(parts);
   const keyspace = await followPlan(backup, queryForPinned(snapshot, backup), (plan) =>
     fetchContent(plan, backup, parts),
   );
   if (keyspace.sha256 === snapshot.sha256) return keyspace;
-  throw new E2dError(`${snapshot.id} has another content than the plan names.`, {
+  throw new E2dError(`The content of ${snapshot.id} does not match the plan.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',
   });
 }
@@ -158,12 +158,12 @@ async function refuseWhileMembersAnswer(
       const status = await endpoint.status({ signal, timeoutMs: 1_000 }).catch(() => null);
       endpoint.close();
       if (status?.memberId !== id) continue;
-      throw new E2dError(`Member ${id} still answers.`, { code: 'E2D_DATA_AT_STAKE' });
+      throw new E2dError(`Member ${id} is still reachable.`, { code: 'E2D_DATA_AT_STAKE' });
     }
   }
 }
 
 function accessOf({ life, store }: RestoreParts): StoreAccess {
   if (store !== null) return new StoreAccess(life, store);
-  throw new E2dError('No snapshot store is configured on this node.', { code: 'E2D_NO_STORE' });
+  throw new E2dError('No backup store is configured on this node.', { code: 'E2D_NO_STORE' });
 }

@@ -70,7 +70,7 @@ export class SimulatedSegments implements SegmentFiles {
   /** The header of a truncated segment is still readable. */
   async pointBefore({ key, first }: Segment, bounds: Bounds) {
     const body = await this.#access.read(key, bounds);
-    if (body.kind !== 'segment') throw new Error(`${key} is no segment`);
+    if (body.kind !== 'segment') throw new Error(`${key} is not a segment`);
     return { revision: first - 1, digest: body.before };
   }
 }

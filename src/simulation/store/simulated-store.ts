@@ -171,16 +171,18 @@ export class SimulatedStore {
     return this.#call(caller, () => {
       const body = this.#objects.get(key);
       if (body !== undefined) return body;
-      throw new E2dError(`${key} is not in the store.`, { code: 'E2D_STORE_MISSING' });
+      throw new E2dError(`${key} is not in the backup store.`, { code: 'E2D_STORE_MISSING' });
     });
   }
 
   create(key: string, body: StoredBody, caller: StoreCaller): Promise<void> {
     return this.#call(caller, () => {
       if (this.#objects.has(key)) {
-        throw new E2dError(`${key} is in the store already.`, { code: 'E2D_STORE_EXISTS' });
+        throw new E2dError(`${key} already exists in the backup store.`, {
+          code: 'E2D_STORE_EXISTS',
+        });
       }
-      if (this.isFull) throw new E2dError('The store is full.', { code: 'E2D_STORE_FULL' });
+      if (this.isFull) throw new E2dError('The backup store is full.', { code: 'E2D_STORE_FULL' });
       this.put(key, body);
       this.#options.onChange({ kind: 'objectCreated', key, lineage: caller.lineage });
     });
@@ -235,17 +237,19 @@ export class SimulatedStore {
     await passed(callMs + this.slowMs);
     if (this.isDown) {
       await passed(unreachableMs);
-      throw new E2dError('The store does not answer.', { code: 'E2D_STORE_UNREACHABLE' });
+      throw new E2dError('The backup store is unreachable.', { code: 'E2D_STORE_UNREACHABLE' });
     }
     if (this.#unmounted > 0 && this.#beneath.size > 0) {
       // Every machine remembers the marker of a store that it has used, even without its disks.
-      throw new E2dError('The place of the store has no mark.', { code: 'E2D_STORE_STRANGE' });
+      throw new E2dError('The backup store has no marker file.', { code: 'E2D_STORE_STRANGE' });
     }
     const fails = random.chance(this.failing);
     const isLate = fails && random.chance(0.5);
     const answer = fails && !isLate ? null : { value: act() };
     if (fails || answer === null) {
-      throw new E2dError('The store answers 503, slow down.', { code: 'E2D_STORE_FAILED' });
+      throw new E2dError('The backup store returned HTTP 503 (slow down).', {
+        code: 'E2D_STORE_FAILED',
+      });
     }
     return answer.value;
   }

@@ -24,7 +24,7 @@ export class StoreAccess {
     this.#store = store;
     const noBytes = () => Promise.reject(new Error('The simulated store has no bytes.'));
     const objects: ObjectStore = {
-      place: 'the simulated store',
+      place: 'the simulated backup store',
       list: (prefix, { after = '', signal }) =>
         this.#call((caller) => store.listSegments({ prefix, after }, caller), { signal }),
       remove: (key, { signal }) =>
