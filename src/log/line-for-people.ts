@@ -47,7 +47,7 @@ export function formatLogLine(json: string, { target, hasColours }: LineStyle): 
     msg,
     ...(rule === undefined ? [] : [paint(dim, `(${rule})`)]),
     ...(reason === undefined || msg.includes(reason) ? [] : [reason]),
-    ...(help ? [`What helps: ${help}`] : []),
+    ...(help ? [`Remedy: ${help}`] : []),
     ...shown.map(([name, value]) => paint(dim, `${name}=${textOf(value)}`)),
   ];
   const sentence = said.join(' ');
