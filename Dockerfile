@@ -1,11 +1,11 @@
 # syntax=docker/dockerfile:1
 
-# A release is pinned, and not its bytes: whoever wants those, too, asks for their digest, and gives it:
+# The base image is pinned by tag. To pin it by digest, look up the digest and pass it in:
 #   docker buildx imagetools inspect node:22-bookworm-slim
 #   docker build --build-arg BASE=node:22-bookworm-slim@sha256:... .
 ARG BASE=node:22-bookworm-slim
 
-# Builds e2d, and fetches the etcd that the image carries: checked against the checksums in e2d.
+# Builds e2d, downloads etcd, and verifies the download against the checksums built into e2d.
 FROM $BASE AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
@@ -32,23 +32,23 @@ ENV NODE_ENV=production \
     E2D_ETCD_CACHE_DIR=/opt/etcd
 WORKDIR /app
 COPY --from=build /opt/etcd /opt/etcd
-# It has the code of all packages in it, their licences, and for scanners a list of them.
+# The package contains all bundled dependencies, their licences, and an SBOM for scanners.
 COPY --from=build /opt/package .
 RUN chmod 0755 dist/src/cli/main.js \
  && ln -s /app/dist/src/cli/main.js /usr/local/bin/e2d \
  && install -d -o node -g node -m 0700 /data
 USER node
 
-# etcd's data, and e2d's own files under /data/e2d. What is not kept here is gone with the container.
+# Holds etcd's data, and e2d's state in /data/e2d. Everything else is lost with the container.
 VOLUME /data
 
 # Clients, peers, gossip.
 EXPOSE 2379 2380 7980/tcp 7980/udp
 
-# e2d handles SIGTERM itself; it needs time to hand leadership over and to stop etcd:
-# give `docker stop` at least --time 60, and run with --init.
+# On SIGTERM, e2d needs time to transfer leadership and stop etcd. Give `docker stop` at least
+# --time 60, and run the container with --init.
 STOPSIGNAL SIGTERM
-# Ill is who serves no clients, not who misses another member.
+# The container is unhealthy only if it cannot serve clients, not if another member is down.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 \
   CMD e2d status --check || test $? -eq 1
 ENTRYPOINT ["e2d"]

@@ -1,6 +1,6 @@
 /**
- * `npm run build`: bundles e2d and its packages into a few files, because a start spends more on
- * finding and linking many files than on what is in them. Types are left to `npm run check`.
+ * `npm run build`: bundles e2d and its dependencies into a few files, because resolving and linking
+ * many modules dominates the startup time. `npm run check` does the type checking.
  */
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -12,7 +12,7 @@ import { rolldown } from 'rolldown';
 const root = import.meta.dirname;
 const folder = join(root, 'dist/src/cli');
 
-/** A file for each: the modules named and all that they import, but for what is in one above. */
+/** Each chunk holds the matching modules and their imports, except those in an earlier chunk. */
 const files = [
   { name: 'command-line', test: /\/src\/cli\/run-cli\.ts$/ },
   {
@@ -23,7 +23,7 @@ const files = [
   { name: 'etcd-client', test: /\/src\/etcd\/client\/vendor\.ts$/ },
 ];
 
-/** etcd3 would look for its .proto files beside its own code, and parse them at every start. */
+/** Inlines etcd3's parsed .proto files, which it would otherwise find and parse at every start. */
 const parsedProtocol = {
   name: 'parsed-protocol',
   transform: {
@@ -42,8 +42,8 @@ const parsedProtocol = {
 };
 
 /**
- * gRPC's loader describes each message once more, for servers that tell what they serve: a tenth of
- * a start, for nobody.
+ * Removes the message descriptors that gRPC's loader builds for server reflection. e2d does not use
+ * them, and they take a tenth of the startup time.
  */
 const withoutReflection = {
   name: 'without-reflection',
@@ -71,7 +71,7 @@ const withoutReflection = {
   },
 };
 
-/** The commit by which an event log tells builds apart; null where there is no git to ask. */
+/** The commit that identifies this build in the event log, or null if git is unavailable. */
 function commit() {
   if (process.env['REVISION']) return process.env['REVISION'];
   const options = /** @type {const} */ ({ cwd: root, encoding: 'utf8', stdio: 'pipe' });
@@ -109,14 +109,14 @@ async function bundle() {
     cwd: root,
     platform: 'node',
     tsconfig: false,
-    // To Node.js, RxJS offers a form of which nothing can be left out.
+    // The build that RxJS exports for Node.js cannot be tree-shaken.
     resolve: { alias: { rxjs: join(root, 'node_modules/rxjs/dist/esm/index.js') } },
     transform: { define },
     plugins: [parsedProtocol, withoutReflection],
   });
   const { output } = await bundled.generate({
     dir: folder,
-    // V8's code can be kept of these, and not of ES modules.
+    // V8's code cache can be used with CommonJS, but not with ES modules.
     format: 'cjs',
     comments: { legal: true, annotation: false, jsdoc: false },
     sourcemap: true,
@@ -137,7 +137,7 @@ async function bundle() {
   );
 }
 
-/** The library for applications, which bring its packages themselves. */
+/** Bundles the e2db library. Applications install its dependencies themselves. */
 async function bundleLibrary() {
   const bundled = await rolldown({
     input: 'src/e2db/index.ts',
@@ -184,7 +184,7 @@ async function writeAtomically(path, content) {
   await rename(temporary, path);
 }
 
-/** One character beyond Latin has V8 keep the whole text of a file in two bytes a character. */
+/** Escapes non-ASCII text: one character outside Latin-1 doubles V8's memory for a source file. */
 function ascii(/** @type {string} */ code) {
   return code.replace(
     /[\u0080-\uffff]/g,
@@ -192,7 +192,7 @@ function ascii(/** @type {string} */ code) {
   );
 }
 
-/** An e2d that runs may yet load files of the build before: only those of older ones go. */
+/** Keeps the files of the previous build, because a running e2d may still load them. */
 async function removeOld(/** @type {readonly string[]} */ names) {
   const list = join(root, 'dist/files.json');
   const before = await readFile(list, 'utf8').then(JSON.parse, () => []);
@@ -225,14 +225,14 @@ load('${names.find((name) => /^etcd-client-.*\.cjs$/.test(name))}');
 await mkdir(folder, { recursive: true });
 const [written] = await Promise.all([bundle(), bundleLibrary(), buildPage()]);
 written.set('main.js', program);
-// The entries come last: what they load is there by then.
+// Write the entry points last, so that the chunks they load already exist.
 for (const [name, content] of [...written].reverse()) {
   await writeAtomically(join(folder, name), content);
 }
 const names = [...written.keys()];
 const code = names.map((name) => `${name}.${process.arch}.code`);
 await removeOld([...names, ...code]);
-// V8 would make other code with that of the build before.
+// A code cache left by the previous build would change the one that V8 generates now.
 await Promise.all(code.map((name) => rm(join(folder, name), { force: true })));
 execFileSync(process.execPath, [seed, '--eval', warmUp(names)], {
   cwd: folder,

@@ -1,12 +1,12 @@
-# /etc/e2d.yaml for each instance of an auto-scaling group of three, with TLS and snapshots. Put the
-# name of your bucket where BUCKET stands: e2d does not start before. The role of the instances may
-# read and write there, and list them (docs/discovery.md).
+# /etc/e2d.yaml for each instance of a three-node Auto Scaling group, with TLS and backups. Replace
+# BUCKET with your bucket name; e2d does not start until you do. The instance role must be allowed
+# to read and write the bucket, and to list the instances (docs/discovery.md).
 data-dir: /var/lib/e2d/etcd
 etcd-cache-dir: /var/cache/e2d
 required-cluster-size: 3
 peer-discovery: aws-autoscaling-group
 
-# In the service's own directory, where e2d may renew them.
+# Stored in the service's own directory, so that e2d can renew them.
 ca-cert: /var/lib/e2d/pki/ca.crt
 ca-key: /var/lib/e2d/pki/ca.key
 server-cert: /var/lib/e2d/pki/server.crt

@@ -1,6 +1,6 @@
-# A backup of etcd every six hours, in files on a volume of its own, which "etcdutl snapshot restore"
-# takes as they are. Put the name of your image where IMAGE stands. The certificates are those of
-# daemonset.yaml, from the Secret e2d-tls; for the etcd of CKE the address is cke-etcd.kube-system.svc.
+# Backs up etcd every six hours to a dedicated volume. "etcdutl snapshot restore" reads the files
+# directly. Replace IMAGE with your image name. The certificates come from the Secret e2d-tls, as in
+# daemonset.yaml. For CKE's etcd, use the address cke-etcd.kube-system.svc.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: { name: etcd-backup, namespace: kube-system }
@@ -14,7 +14,7 @@ metadata: { name: etcd-backup, namespace: kube-system }
 spec:
   schedule: "0 */6 * * *"
   timeZone: Etc/UTC
-  # One that takes long is not overtaken by the next.
+  # Do not start a backup while the previous one is still running.
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -23,7 +23,7 @@ spec:
         spec:
           restartPolicy: Never
           securityContext:
-            # So that e2d may read its keys, and write to the volume.
+            # Lets e2d read its keys and write to the volume.
             fsGroup: 1000
             seccompProfile: { type: RuntimeDefault }
           containers:

@@ -1,12 +1,12 @@
-# One e2d with its etcd on each of three labelled machines:
+# Runs e2d and etcd on each of three labelled machines:
 #   kubectl label node NAME e2d.example.com/member=true
-# Put the name of your image where IMAGE stands, and that of your bucket where BUCKET does (e2d does
-# not start before). The certificates come from the Secret e2d-tls: README.md says how to make it.
+# Replace IMAGE with your image name and BUCKET with your bucket name; e2d does not start until you
+# do. The certificates come from the Secret e2d-tls. See README.md for how to create it.
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: e2d, namespace: kube-system }
 ---
-# Nodes find one another by the list of their pods: that takes the API, and no cluster DNS.
+# Nodes discover each other by listing pods. This needs the Kubernetes API, but not cluster DNS.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: { name: e2d, namespace: kube-system }
@@ -20,7 +20,7 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: e2d }
 subjects:
   - { kind: ServiceAccount, name: e2d, namespace: kube-system }
 ---
-# For clients: the members that serve now.
+# The client Service. It resolves to the members that are currently serving.
 apiVersion: v1
 kind: Service
 metadata: { name: e2d, namespace: kube-system }
@@ -30,7 +30,7 @@ spec:
   ports:
     - { name: client, port: 2379 }
 ---
-# Whoever evicts pods leaves a quorum. For a DaemonSet it has to be a number: 3 of 5.
+# Keeps quorum during evictions. A DaemonSet requires an absolute number: use 3 for 5 nodes.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: e2d, namespace: kube-system }
@@ -48,7 +48,7 @@ metadata:
 spec:
   selector:
     matchLabels: { app: e2d }
-  # One at a time, and the next only when this one serves again: a broken image stops at the first.
+  # Updates one pod at a time and waits until it is ready, so a broken image affects only one.
   updateStrategy:
     type: RollingUpdate
     rollingUpdate: { maxUnavailable: 1 }
@@ -61,15 +61,15 @@ spec:
       priorityClassName: system-node-critical
       tolerations:
         - { operator: Exists }
-      # Members are known by the address of their machine, which stays when a pod is replaced.
+      # Members use their machine's address, which does not change when a pod is replaced.
       hostNetwork: true
-      # As the machine itself: etcd may be up before cluster DNS is.
+      # Use the machine's DNS settings, because etcd may start before cluster DNS.
       dnsPolicy: Default
-      # Handing leadership over, stopping etcd and leaving gossip take their time.
+      # Allows time to transfer leadership, stop etcd and leave gossip.
       terminationGracePeriodSeconds: 90
       serviceAccountName: e2d
       securityContext:
-        # So that e2d may read its keys, and no other user.
+        # Lets e2d, and no other user, read its keys.
         fsGroup: 1000
         seccompProfile: { type: RuntimeDefault }
       initContainers:
@@ -87,7 +87,7 @@ spec:
         - name: e2d
           image: IMAGE
           args: ["run"]
-          # Commands that "kubectl exec" calls see variables alone: every option is one.
+          # All options are environment variables, so that "kubectl exec" commands see them too.
           env:
             - { name: E2D_REQUIRED_CLUSTER_SIZE, value: "3" }
             - { name: E2D_HTTP_ADDR, value: ":7982" }
@@ -100,18 +100,18 @@ spec:
             - { name: E2D_CLIENT_CERT, value: /tls/client.crt }
             - { name: E2D_CLIENT_KEY, value: /tls/client.key }
             - { name: E2D_GOSSIP_KEY_FILE, value: /tls/gossip.key }
-            # Without a store the loss of all disks leaves nothing but to begin an empty cluster.
+            # Without a backup store, losing all disks means starting over with an empty cluster.
             - { name: E2D_SNAPSHOT_BACKUP_URL, value: "s3://BUCKET/e2d" }
-            # What the machine remembers of its disk must not be on that disk.
+            # The marker file that identifies the data disk must be on a different disk.
             - { name: STATE_DIRECTORY, value: /machine }
             - name: E2D_HOST
               valueFrom: { fieldRef: { fieldPath: status.hostIP } }
             - name: E2D_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
-          # Deliberately no livenessProbe: its remedy, killing the container, would end etcd too.
-          # Nor a startupProbe, which does the same.
-          # It asks for this member alone: an update replaces all pods that are not ready at once, and
-          # a member is ready whatever became of the others.
+          # There is deliberately no livenessProbe or startupProbe: killing the container would also
+          # kill etcd.
+          # The readiness probe checks only this member, regardless of its peers, because an update
+          # replaces all unready pods at once.
           readinessProbe:
             httpGet: { host: 127.0.0.1, port: 7982, path: /member, scheme: HTTPS }
             periodSeconds: 10
@@ -126,7 +126,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
-            # So that a disk which is mounted there late is seen.
+            # Makes a disk visible even if it is mounted after the pod starts.
             - { name: data, mountPath: /data, mountPropagation: HostToContainer }
             - { name: machine, mountPath: /machine }
             - { name: tmp, mountPath: /tmp }

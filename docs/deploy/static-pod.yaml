@@ -1,9 +1,9 @@
-# e2d in place of the etcd of kubeadm, which has nobody to heal it: the same file on each machine of
-# the control plane, as /etc/kubernetes/manifests/etcd.yaml. Put the name of your image where IMAGE
-# stands, the addresses of these machines where 10.0.0.4 and on do, and your bucket where BUCKET does
-# (e2d does not start before).
-# The certificates are those of kubeadm, and the API server goes on asking 127.0.0.1:2379. There is no
-# API without etcd, so nothing here comes from it: no Secret, no service account.
+# Replaces kubeadm's etcd, which has no automatic recovery. Install this file on each control plane
+# machine as /etc/kubernetes/manifests/etcd.yaml. Replace IMAGE with your image name, the 10.0.0.x
+# addresses with those of these machines, and BUCKET with your bucket name; e2d does not start until
+# you do.
+# e2d uses kubeadm's certificates, and the API server keeps using 127.0.0.1:2379. The API is
+# unavailable without etcd, so this pod uses no Secret and no service account.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -13,10 +13,10 @@ metadata:
 spec:
   hostNetwork: true
   priorityClassName: system-node-critical
-  # Handing leadership over, stopping etcd and leaving gossip take their time.
+  # Allows time to transfer leadership, stop etcd and leave gossip.
   terminationGracePeriodSeconds: 90
   securityContext:
-    # The keys of kubeadm belong to root.
+    # kubeadm's keys belong to root.
     runAsUser: 0
     runAsGroup: 0
     seccompProfile: { type: RuntimeDefault }
@@ -26,20 +26,21 @@ spec:
       args: ["run"]
       env:
         - { name: E2D_REQUIRED_CLUSTER_SIZE, value: "3" }
-        # Each machine finds its own address among these.
+        # Each machine finds its own address in this list.
         - { name: E2D_BOOTSTRAP_ADDRS, value: "10.0.0.4,10.0.0.5,10.0.0.6" }
         - { name: E2D_HTTP_ADDR, value: ":7982" }
         - { name: E2D_SNAPSHOT_BACKUP_URL, value: "s3://BUCKET/kubernetes" }
         - { name: E2D_CA_CERT, value: /pki/ca.crt }
-        # The key of gossip derives from it.
+        # The gossip key is derived from the CA key.
         - { name: E2D_CA_KEY, value: /pki/ca.key }
         - { name: E2D_SERVER_CERT, value: /pki/server.crt }
         - { name: E2D_SERVER_KEY, value: /pki/server.key }
         - { name: E2D_PEER_CERT, value: /pki/peer.crt }
         - { name: E2D_PEER_KEY, value: /pki/peer.key }
-        # What the machine remembers of its disk must not be on that disk.
+        # The marker file that identifies the data disk must be on a different disk.
         - { name: STATE_DIRECTORY, value: /machine }
-      # Deliberately no livenessProbe and no startupProbe: killing the container would end etcd, too.
+      # There is deliberately no livenessProbe or startupProbe: killing the container would also
+      # kill etcd.
       readinessProbe:
         httpGet: { host: 127.0.0.1, port: 7982, path: /member, scheme: HTTPS }
         periodSeconds: 10

@@ -64,7 +64,7 @@ try {
   const sum = createHash('sha256').update(binary).digest('hex');
   writeFileSync(`${target}.sha256`, `${sum}  ${basename(target)}\n`);
   writeFileSync(`${target}.cdx.json`, sbom);
-  process.stdout.write(`${resolve(target)} is written.\n`);
+  process.stdout.write(`Wrote ${resolve(target)}.\n`);
 } finally {
   rmSync(folder, { recursive: true });
 }

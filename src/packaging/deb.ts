@@ -40,7 +40,7 @@ function control({ version, description, engines }: About): string {
     Priority: 'optional',
     Depends: `nodejs (${engines.node.replace('>=', '>= ')}), passwd`,
     Recommends: 'ca-certificates',
-    Description: `${description}\n One e2d runs beside one etcd on each machine.`,
+    Description: `${description}\n Each machine runs one e2d, which manages one etcd.`,
   };
   return Object.entries(fields)
     .map(([name, value]) => `${name}: ${value}\n`)
@@ -58,7 +58,9 @@ function lay(folder: string, about: About): void {
     'usr/share/zsh/vendor-completions/_e2d': zshCompletion(commands),
     'usr/share/fish/vendor_completions.d/e2d.fish': fishCompletion(commands),
     'usr/share/man/man1/e2d.1.gz': gzipSync(manPage(commands, about.version)),
-    'usr/share/doc/e2d/copyright': `License: ${about.license}\nThe packages within: /usr/lib/e2d/docs/licences.txt\n`,
+    'usr/share/doc/e2d/copyright':
+      `License: ${about.license}\nLicenses of bundled packages: ` +
+      '/usr/lib/e2d/docs/licences.txt\n',
     'DEBIAN/control': control(about),
   });
   // Holds the config files of a machine with several clusters.

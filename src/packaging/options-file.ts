@@ -24,8 +24,8 @@ export function optionsFile(set: Readonly<Record<string, string>>): string {
   return `${[introduction, ...blocks].join('\n\n')}\n`;
 }
 
-const introduction = `# The options of this machine's e2d, which the service and every command read. Take the "#" away
-# before an option to set it; "man e2d" has them all, too. After a change: systemctl restart e2d`;
+const introduction = `# e2d configuration, read by the service and by every command.
+# Uncomment an option to set it; "man e2d" lists them all. After a change, run: systemctl restart e2d`;
 
 function folded(text: string): readonly string[] {
   return text.match(new RegExp(`\\S.{0,${width - 3}}(?=\\s|$)`, 'g')) ?? [];

@@ -2,7 +2,7 @@
 # e2d, Node.js and etcd for one platform. The archive follows this script, and the first run by
 # each user unpacks it into that user's cache directory.
 set -eu
-cache=${CACHE_DIRECTORY:-${XDG_CACHE_HOME:-${HOME:?names no folder to unpack into}/.cache}}
+cache=${CACHE_DIRECTORY:-${XDG_CACHE_HOME:-${HOME:?must be set to unpack e2d}/.cache}}
 place=${cache%%:*}/e2d-DIGEST
 if [ ! -d "$place" ]; then
   half=$place.$$
@@ -11,15 +11,15 @@ if [ ! -d "$place" ]; then
     # Do not pass on tar's exit code 2: the systemd unit does not restart after that code.
     exit 1
   fi
-  # Of two first starts the earlier one has it.
+  # If two first runs race, the first to finish wins.
   mv -T "$half" "$place" 2> /dev/null || rm -rf "$half"
-  # Earlier versions go after a week, unless an etcd or an e2d still runs from them.
+  # Remove other versions after a week, unless an etcd or e2d is still running from them.
   find "${cache%%:*}" -maxdepth 1 -name 'e2d-*' -ctime +7 2> /dev/null | while read -r old; do
     for exe in /proc/[0-9]*/exe; do readlink "$exe" || :; done 2> /dev/null |
       grep -qF "$old/" || rm -rf "$old"
   done
 fi
 export PATH="$place/etcd:$PATH"
-# A link of that name stands in for etcd-manager's own tool.
+# A symlink with this name replaces etcd-manager's own tool.
 case $0 in *etcd-manager-ctl) set -- ctl "$@" ;; esac
 exec "$place/node" "$place/program/dist/src/cli/main.js" "$@"

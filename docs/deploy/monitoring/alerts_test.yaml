@@ -1,4 +1,5 @@
-# "promtool test rules alerts_test.yaml": each alert fires by what it is about, and by nothing else.
+# Run "promtool test rules alerts_test.yaml". Checks that each alert fires only on its own
+# condition.
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 
@@ -12,8 +13,8 @@ tests:
         alertname: E2dDown
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, instance: n1 }
-            exp_annotations: { summary: "e2d does not answer on n1: nobody would start its etcd again." }
-  - name: E2dDown, asked over HTTP
+            exp_annotations: { summary: "e2d is down on n1. If its etcd exits, it will not be restarted." }
+  - name: E2dDown, scraped over HTTP
     interval: 1m
     input_series:
       - { series: "up{job=\"etcd\",instance=\"n1\"}", values: "1x5 0x30" }
@@ -24,7 +25,7 @@ tests:
         alertname: E2dDown
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, instance: n1 }
-            exp_annotations: { summary: "e2d does not answer on n1: nobody would start its etcd again." }
+            exp_annotations: { summary: "e2d is down on n1. If its etcd exits, it will not be restarted." }
   - name: E2dQuorumLost
     interval: 1m
     input_series:
@@ -35,8 +36,8 @@ tests:
         alertname: E2dQuorumLost
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "The cluster has no quorum, and takes no writes." }
-  - name: E2dQuorumLost, beside a healthy cluster of the same job
+            exp_annotations: { summary: "The cluster has no quorum and cannot accept writes." }
+  - name: E2dQuorumLost, alongside a healthy cluster in the same job
     interval: 1m
     input_series:
       - { series: "e2d_quorum{job=\"node\",cluster=\"c1\",instance=\"n1\",state=\"held\"}", values: "0x30" }
@@ -47,8 +48,8 @@ tests:
         alertname: E2dQuorumLost
         exp_alerts:
           - exp_labels: { severity: critical, job: node, cluster: c1 }
-            exp_annotations: { summary: "The cluster has no quorum, and takes no writes." }
-  - name: E2dQuorumLost, of a cluster that was never founded
+            exp_annotations: { summary: "The cluster has no quorum and cannot accept writes." }
+  - name: E2dQuorumLost, for a cluster that never formed
     interval: 1m
     input_series:
       - { series: "e2d_quorum{job=\"etcd\",instance=\"n1\",state=\"held\"}", values: "0x30" }
@@ -57,7 +58,7 @@ tests:
         alertname: E2dQuorumLost
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd }
-            exp_annotations: { summary: "The cluster has no quorum, and takes no writes." }
+            exp_annotations: { summary: "The cluster has no quorum and cannot accept writes." }
   - name: E2dSlowDisk
     interval: 1m
     input_series:
@@ -115,7 +116,7 @@ tests:
         alertname: E2dDatabaseFull
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "The database is full, and etcd refuses every write." }
+            exp_annotations: { summary: "The database is full. etcd rejects all writes." }
   - name: E2dDataCorrupt
     interval: 1m
     input_series:
@@ -125,7 +126,7 @@ tests:
         alertname: E2dDataCorrupt
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "The data of one member differs from that of the others." }
+            exp_annotations: { summary: "Data corruption: one member's data differs from the others'." }
   - name: E2dDatabaseFills
     interval: 1m
     input_series:
@@ -136,7 +137,7 @@ tests:
         alertname: E2dDatabaseFills
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "The database has taken up 95 % of its quota." }
+            exp_annotations: { summary: "The database uses more than 95% of its quota." }
   - name: E2dDiskSpaceLow
     interval: 1m
     input_series:
@@ -159,7 +160,7 @@ tests:
         alertname: E2dMissing
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "A member serves without an e2d beside it." }
+            exp_annotations: { summary: "An etcd member is running without its e2d." }
   - name: E2dNoMemberToSpare
     interval: 1m
     input_series:
@@ -172,7 +173,7 @@ tests:
         alertname: E2dNoMemberToSpare
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "If one more member stops, the cluster takes no writes." }
+            exp_annotations: { summary: "If one more member stops, the cluster loses quorum." }
   - name: E2dCertificateRunsOut
     interval: 1m
     input_series:
@@ -182,7 +183,7 @@ tests:
         alertname: E2dCertificateRunsOut
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1, role: server }
-            exp_annotations: { summary: "The server certificate runs out within two weeks." }
+            exp_annotations: { summary: "The server certificate expires within two weeks." }
   - name: E2dSnapshotsFail
     interval: 1m
     input_series:
@@ -193,7 +194,7 @@ tests:
         alertname: E2dSnapshotsFail
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "Snapshots fail again and again." }
+            exp_annotations: { summary: "Snapshots are failing repeatedly." }
   - name: E2dSnapshotsBehind
     interval: 1m
     input_series:
@@ -208,7 +209,7 @@ tests:
         alertname: E2dSnapshotsBehind
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "The cluster has changed, and no snapshot has had that for much longer than --snapshot-interval." }
+            exp_annotations: { summary: "A snapshot is overdue: the cluster has new writes, and the latest snapshot is much older than --snapshot-interval." }
   - name: E2dChangesBehind
     interval: 1m
     input_series:
@@ -235,7 +236,7 @@ tests:
         alertname: E2dNobodyTakesSnapshots
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "No node takes snapshots." }
+            exp_annotations: { summary: "No node is taking snapshots." }
   - name: E2dBackupNotProven
     interval: 1m
     input_series:
@@ -245,7 +246,7 @@ tests:
         alertname: E2dBackupNotProven
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "The newest backup is not known to be restorable." }
+            exp_annotations: { summary: "The restore test of the latest backup has failed or is overdue." }
   - name: E2dBackupNeverProven
     interval: 1m
     input_series:
@@ -255,8 +256,8 @@ tests:
         alertname: E2dBackupNeverProven
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "No backup was ever restored to see whether it can be." }
-  - name: E2dNeedsOperator, for each machine that does
+            exp_annotations: { summary: "No backup has ever passed a restore test." }
+  - name: E2dNeedsOperator, once for each affected machine
     interval: 1m
     input_series:
       - { series: "e2d_needs_operator{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "1x30" }
@@ -270,11 +271,11 @@ tests:
         alertname: E2dNeedsOperator
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1, instance: n1 }
-            exp_annotations: { summary: "The node on n1 waits for a person: \"e2d status\" there says what for." }
+            exp_annotations: { summary: "The node on n1 needs an operator. Run \"e2d status\" there for the reason." }
           - exp_labels: { severity: warning, job: etcd, cluster: c1, instance: n2 }
-            exp_annotations: { summary: "The node on n2 waits for a person: \"e2d status\" there says what for." }
+            exp_annotations: { summary: "The node on n2 needs an operator. Run \"e2d status\" there for the reason." }
           - exp_labels: { severity: warning, job: etcd, instance: n4 }
-            exp_annotations: { summary: "The node on n4 waits for a person: \"e2d status\" there says what for." }
+            exp_annotations: { summary: "The node on n4 needs an operator. Run \"e2d status\" there for the reason." }
   - name: E2dRetentionRefuses
     interval: 1m
     input_series:
@@ -284,8 +285,8 @@ tests:
         alertname: E2dRetentionRefuses
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "Old snapshots are not removed." }
-  - name: a healthy cluster sets off none
+            exp_annotations: { summary: "Old snapshots are not being pruned." }
+  - name: a healthy cluster fires no alerts
     interval: 1m
     input_series:
       - { series: "e2d_up{job=\"etcd\",instance=\"n1\"}", values: "1x1500" }
