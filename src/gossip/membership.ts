@@ -240,7 +240,7 @@ export class Membership {
   #admits(alive: Alive): boolean {
     const { table, settings, problems } = this.#deps;
     if (table.size >= settings.maxNodes) {
-      const text = `gossip has reached its limit of ${settings.maxNodes} nodes; new nodes are ignored`;
+      const text = `gossip is at its limit of ${settings.maxNodes} nodes; new ones are ignored`;
       problems.report('tooManyNodes', table.self.name, text);
       return false;
     }

@@ -25,7 +25,7 @@ export function optionsFile(set: Readonly<Record<string, string>>): string {
 }
 
 const introduction = `# e2d configuration, read by the service and by every command.
-# Uncomment an option to set it; "man e2d" lists them all. After a change, run: systemctl restart e2d`;
+# Uncomment an option to set it; see also "man e2d". After a change, run: systemctl restart e2d`;
 
 function folded(text: string): readonly string[] {
   return text.match(new RegExp(`\\S.{0,${width - 3}}(?=\\s|$)`, 'g')) ?? [];
