@@ -42,20 +42,20 @@ import { snapshotCommands } from './snapshot/commands.ts';
 export const commands: readonly Command[] = [
   {
     words: ['run'],
-    summary: 'run this node of an etcd cluster',
+    summary: 'run a node of an etcd cluster',
     flags: options,
     examples: [
-      { does: 'One node on this machine alone, at 127.0.0.1:2379', line: 'e2d run' },
+      { does: 'Run a single local node on 127.0.0.1:2379', line: 'e2d run' },
       {
-        does: 'One of three machines; the others name one another likewise',
+        does: 'Run one of three nodes; each lists the other two',
         line: 'e2d run -n 3 --data-dir /var/lib/etcd --bootstrap-addrs 10.0.0.5,10.0.0.6',
       },
       {
-        does: 'With the options of /etc/e2d.yaml, one of them overruled',
+        does: 'Use /etc/e2d.yaml and override one option',
         line: 'e2d run --log-level debug',
       },
       {
-        does: 'One of several clusters on this machine, by /etc/e2d/events.yaml',
+        does: 'Run one of several clusters on this machine, from /etc/e2d/events.yaml',
         line: 'e2d run --cluster-name events',
       },
     ],
@@ -63,25 +63,29 @@ export const commands: readonly Command[] = [
   },
   {
     words: ['status'],
-    summary: 'show what the e2d on this machine sees, does and waits for',
+    summary: 'show the status of a node and its cluster',
     flags: {
       ...nodeSelectionFlags,
       ...remoteFlags,
       check: option(toggle, {
         group: 'Output',
-        help: 'in short; exits with 0 when all is well, 1 when the cluster is degraded, 3 when it has no quorum, or this node does not serve or answer; backups do not count',
+        help:
+          'print a short verdict; exit with 0 if healthy, 1 if degraded, or 3 if there is no ' +
+          'quorum or this node is not serving or not responding; ignores backup health',
       }),
       wait: option(toggleWith('healthy'), {
         group: 'Output',
-        help: 'the same once all is well, or after --timeout, 5m unless given',
+        help: 'like --check, but wait until healthy, for at most 5m or --timeout',
       }),
       cluster: option(toggle, {
         group: 'Output',
-        help: 'ask every member, and compare cluster id, leader, member list, version and keys; exits with 0 when they agree, 1 when not, 3 without quorum',
+        help:
+          'compare cluster ID, leader, member list, version and keys across members; exit with ' +
+          '0 if they agree, 1 if not, or 3 without quorum',
       }),
       watch: option(toggle, {
         group: 'Output',
-        help: 'ask every member each second, and exit with 1 once they follow different leaders',
+        help: 'poll all members every second, and exit with 1 if they report different leaders',
       }),
       json,
       timeout: option(duration(1), {
@@ -91,12 +95,15 @@ export const commands: readonly Command[] = [
       }),
     },
     examples: [
-      { does: 'The node of /etc/e2d.yaml, or else that in ./data', line: 'e2d status' },
-      { does: 'Until the cluster is well, in a script', line: 'e2d status --wait --timeout 2m' },
-      { does: 'For a probe', line: 'e2d status --check' },
-      { does: 'For a supervisor', line: 'e2d status --cluster --check --watch' },
+      { does: 'Show the node of /etc/e2d.yaml, or else the one in ./data', line: 'e2d status' },
       {
-        does: 'The node of another machine, which runs with --control-addr',
+        does: 'Wait in a script until the cluster is healthy',
+        line: 'e2d status --wait --timeout 2m',
+      },
+      { does: 'Use as a health probe', line: 'e2d status --check' },
+      { does: 'Watch the members from a supervisor', line: 'e2d status --cluster --check --watch' },
+      {
+        does: 'Query a remote node that runs with --control-addr',
         line: 'e2d status --endpoint 10.0.0.5 --ca-cert ca.crt --client-cert me.crt --client-key me.key',
       },
     ],
@@ -104,16 +111,18 @@ export const commands: readonly Command[] = [
   },
   {
     words: ['endpoints'],
-    summary: 'print where clients find the cluster: the members that serve now',
+    summary: 'print the client URLs of the members that are serving',
     flags: {
       ...nodeSelectionFlags,
       ...remoteFlags,
       format: option(choice(...endpointFormats), {
         group: 'Output',
-        help: 'a value for "etcdctl --endpoints", a variable, or JSON with names',
+        help:
+          'output format: a value for "etcdctl --endpoints", an environment variable, or JSON ' +
+          'with member names',
         default: 'etcdctl',
       }),
-      watch: option(toggle, { group: 'Output', help: 'print them again whenever they change' }),
+      watch: option(toggle, { group: 'Output', help: 'print the URLs again whenever they change' }),
       timeout: option(duration(1), {
         group: 'Output',
         help: 'how long to wait for an answer',
@@ -122,22 +131,22 @@ export const commands: readonly Command[] = [
     },
     examples: [
       {
-        does: 'For etcdctl, whichever members are there',
+        does: 'Point etcdctl at the current members',
         line: 'etcdctl --endpoints "$(e2d endpoints)" get --prefix /',
       },
-      { does: 'As a line of an environment file', line: 'e2d endpoints --format env' },
+      { does: 'Print a line for an environment file', line: 'e2d endpoints --format env' },
     ],
     load: () => import('./endpoints/endpoints.ts'),
   },
   {
     words: ['metrics'],
-    summary: 'print the state of the node on this machine as metrics for Prometheus',
+    summary: "print a node's metrics in Prometheus format",
     flags: {
       ...nodeSelectionFlags,
       ...remoteFlags,
       output: option(file, {
         group: 'Output',
-        help: 'write them to this file, as a whole, instead of standard output',
+        help: 'write atomically to this file instead of standard output',
       }),
       timeout: option(duration(1), {
         group: 'Output',
@@ -147,7 +156,7 @@ export const commands: readonly Command[] = [
     },
     examples: [
       {
-        does: "For node_exporter's textfile collector",
+        does: "Write a file for node_exporter's textfile collector",
         line: 'e2d metrics --output /var/lib/node_exporter/e2d.prom',
       },
     ],
@@ -155,31 +164,33 @@ export const commands: readonly Command[] = [
   },
   {
     words: ['inspect'],
-    summary: 'show the live statechart of the e2d on this machine: where it is, and why',
+    summary: "show a node's live statechart, or collect an incident bundle",
     flags: {
       format: option(choice('tree', 'json', 'mermaid', 'dot', 'svg'), {
         group: 'Output',
-        help: 'how to show it; the last three are the chart with the active states marked',
+        help: 'output format; mermaid, dot and svg draw the chart and highlight the active states',
         default: 'tree',
       }),
       chart: option(
         { ...text, placeholder: 'NAME' },
         {
           group: 'Output',
-          help: 'draw one chart, such as backup, member or join',
-          defaultNote: 'the actor tree, or the supervisor in a picture',
+          help: 'chart to draw, such as backup, member or join',
+          defaultNote: 'the actor tree, or the supervisor in a diagram',
         },
       ),
-      watch: option(toggle, { group: 'Output', help: 'show it live in the terminal' }),
-      web: option(toggle, { group: 'Output', help: 'serve a page that draws it live' }),
+      watch: option(toggle, { group: 'Output', help: 'update live in the terminal' }),
+      web: option(toggle, { group: 'Output', help: 'serve a live web page' }),
       port: option(integer(0, 65_535), {
         group: 'Output',
-        help: 'the port of that page, on 127.0.0.1',
-        defaultNote: 'a free one',
+        help: 'with --web: port to listen on, on 127.0.0.1',
+        defaultNote: 'any free port',
       }),
       bundle: option(file, {
         group: 'Output',
-        help: "write an incident bundle: event logs, status, configuration and etcd's log of every node, without secrets or etcd values",
+        help:
+          'write an incident bundle: the event logs, status, configuration and etcd log of ' +
+          'every node, without secrets or etcd values',
       }),
       since: option(age, {
         group: 'Output',
@@ -202,9 +213,9 @@ export const commands: readonly Command[] = [
       }),
     },
     examples: [
-      { does: 'Live, in the terminal', line: 'e2d inspect --watch' },
-      { does: 'A page for the browser', line: 'e2d inspect --web --port 8080' },
-      { does: 'A picture of one chart', line: 'e2d inspect --chart backup --format svg > now.svg' },
+      { does: 'Watch in the terminal', line: 'e2d inspect --watch' },
+      { does: 'Watch in a browser', line: 'e2d inspect --web --port 8080' },
+      { does: 'Draw one chart', line: 'e2d inspect --chart backup --format svg > now.svg' },
       {
         does: 'Collect the last two hours from all nodes, for "e2d replay"',
         line: 'e2d inspect --bundle incident.gz --since 2h --client-cert me.crt --client-key me.key',
@@ -214,7 +225,7 @@ export const commands: readonly Command[] = [
   },
   {
     words: ['explain'],
-    summary: 'say what a rule, a state, an error code or another word of e2d means',
+    summary: 'explain a safety rule, state, error code or other term',
     flags: { json },
     argument: {
       name: 'WORD',
@@ -222,29 +233,38 @@ export const commands: readonly Command[] = [
       offers: [...Object.keys(rules), ...Object.keys(codes)],
     },
     examples: [
-      { does: 'A rule that a refusal named', line: 'e2d explain S11' },
-      { does: 'A state that inspect shows', line: 'e2d explain settling.remembering' },
-      { does: 'Everything there is', line: 'e2d explain' },
+      { does: 'Explain a rule that an error names', line: 'e2d explain S11' },
+      {
+        does: 'Explain a state that "e2d inspect" shows',
+        line: 'e2d explain settling.remembering',
+      },
+      { does: 'List all terms', line: 'e2d explain' },
     ],
     load: () => import('./explain/explain.ts'),
   },
   {
     words: ['replay'],
-    summary: 'replay event logs or a bundle: check them, and show what a node did and why',
+    summary: 'replay and verify event logs or a bundle, to show what a node did and why',
     flags: replayFlags,
     argument: { name: 'FILE', isFile: true, many: true, optional: true },
     examples: [
-      { does: 'All that the node on this machine has recorded', line: 'e2d replay' },
+      { does: "Replay the local node's event log", line: 'e2d replay' },
       {
-        does: 'Three nodes on one time line, from ten minutes after the start',
+        does: 'Merge three nodes into one timeline, starting ten minutes in',
         line: 'e2d replay --states --from 10m a.jsonl b.jsonl c.jsonl.gz',
       },
-      { does: 'The timeline of an incident bundle', line: 'e2d replay incident.gz' },
-      { does: 'The same in a browser', line: 'e2d replay --web incident.gz' },
-      { does: 'Why it was in its state then', line: 'e2d replay --why 10:02:31 a.jsonl' },
-      { does: 'A picture of that moment', line: 'e2d replay --svg=then.svg --until 120 a.jsonl' },
+      { does: 'Show the timeline of an incident bundle', line: 'e2d replay incident.gz' },
+      { does: 'Open the bundle in a browser', line: 'e2d replay --web incident.gz' },
       {
-        does: 'The first decision that would have differed',
+        does: "Explain the node's state at a given time",
+        line: 'e2d replay --why 10:02:31 a.jsonl',
+      },
+      {
+        does: 'Draw the chart as it was at entry 120',
+        line: 'e2d replay --svg=then.svg --until 120 a.jsonl',
+      },
+      {
+        does: 'Find the first decision that another setting would have changed',
         line: 'e2d replay --what-if health-check-timeout=1m a.jsonl',
       },
     ],
@@ -252,27 +272,27 @@ export const commands: readonly Command[] = [
   },
   {
     words: ['etcd', 'install'],
-    summary: "install etcd into e2d's cache",
+    summary: "download etcd into e2d's cache",
     flags: {
       version: option(optionOf('etcd-version').kind, {
         group: 'etcd',
         help: 'version to install',
-        defaultNote: 'the newest that e2d knows',
+        defaultNote: 'the newest known version',
       }),
       ...pick('etcd-cache-dir', 'etcd-releases-url'),
       ...nodeSelectionFlags,
     },
     examples: [
-      { does: 'The newest known etcd', line: 'e2d etcd install' },
-      { does: 'A certain one', line: 'e2d etcd install --version 3.5' },
+      { does: 'Install the newest known version', line: 'e2d etcd install' },
+      { does: 'Install a specific version', line: 'e2d etcd install --version 3.5' },
     ],
     load: () => import('./etcd/install.ts'),
   },
   {
     words: ['etcd', 'list'],
-    summary: 'list the etcd binaries that e2d finds, best first',
+    summary: 'list the available etcd binaries in order of preference',
     flags: { ...pick('etcd-bin-dir', 'etcd-cache-dir'), ...nodeSelectionFlags, json },
-    examples: [{ does: 'For a person', line: 'e2d etcd list' }],
+    examples: [{ does: 'List the binaries', line: 'e2d etcd list' }],
     load: () => import('./etcd/list.ts'),
   },
   checkCommand,
@@ -293,7 +313,7 @@ export const commands: readonly Command[] = [
   ...pkiCommands,
   {
     words: ['playground'],
-    summary: 'start a throw-away cluster on this machine, to hurt it and watch it recover',
+    summary: 'start a disposable local cluster, inject failures and watch it recover',
     flags: {
       nodes: option(integerOf(1, 3, 5), {
         group: 'Cluster',
@@ -303,54 +323,54 @@ export const commands: readonly Command[] = [
       }),
       keep: option(directory, {
         group: 'Cluster',
-        help: 'folder in which the cluster stays, to go on with the next time',
-        defaultNote: 'it is thrown away',
+        help: 'directory in which to keep the cluster for the next run',
+        defaultNote: 'delete the cluster on exit',
       }),
       script: option(choice(...scriptNames), {
         group: 'Output',
-        help: 'tell a story in plain lines, without a terminal; it decides the exit code',
+        help: 'run a scripted demo without a terminal; the exit code reports the result',
       }),
       ...pick('etcd-bin-dir', 'etcd-cache-dir', 'etcd-version', 'etcd-releases-url', 'config'),
     },
     examples: [
-      { does: 'Three nodes, live in the terminal', line: 'e2d playground' },
+      { does: 'Run three nodes interactively', line: 'e2d playground' },
       {
-        does: 'The same, and again tomorrow with the same data',
+        does: 'Keep the data for the next run',
         line: 'e2d playground --keep play',
       },
-      { does: 'A story, for a pipeline', line: 'e2d playground --script kill-leader' },
+      { does: 'Run a script in CI', line: 'e2d playground --script kill-leader' },
     ],
     load: () => import('./commands/playground.ts'),
   },
   {
     words: ['simulate'],
-    summary: 'let simulated clusters live through faults, and check every safety rule',
+    summary: 'inject faults into simulated clusters and check every safety rule',
     flags: {
-      seed: option(integer(0, 2 ** 32 - 1), { group: 'Cluster', help: 'run this seed alone' }),
+      seed: option(integer(0, 2 ** 32 - 1), { group: 'Cluster', help: 'run only this seed' }),
       seeds: option(integer(1, 1_000_000), {
         group: 'Cluster',
-        help: 'how many seeds to run',
+        help: 'number of seeds to run',
         default: '100',
       }),
       from: option(integer(0, 2 ** 31), {
         group: 'Cluster',
-        help: 'the first of them',
+        help: 'first seed to run',
         default: '1',
       }),
       shrink: option(toggle, {
         group: 'Output',
-        help: 'leave out faults of a seed that fails until no more can go',
+        help: 'with --seed: reduce a failing seed to a minimal set of faults',
       }),
       coverage: option(file, {
         group: 'Output',
-        help: 'write what was reached as a Markdown page',
+        help: 'write a coverage report in Markdown to this file',
       }),
       json,
     },
     examples: [
-      { does: 'A hundred clusters', line: 'e2d simulate' },
+      { does: 'Simulate 100 clusters', line: 'e2d simulate' },
       {
-        does: 'A seed that failed, with as few faults as it takes',
+        does: 'Minimize the faults of a failing seed',
         line: 'e2d simulate --seed 42 --shrink',
       },
     ],
@@ -358,13 +378,16 @@ export const commands: readonly Command[] = [
   },
   {
     words: ['completion'],
-    summary: 'print a completion script for a shell',
+    summary: 'print a shell completion script',
     flags: {},
     argument: { name: 'SHELL', choices: ['bash', 'zsh', 'fish'] },
     examples: [
-      { does: 'bash, in this session', line: 'source <(e2d completion bash)' },
       {
-        does: 'fish, for good',
+        does: 'Enable completion in the current bash session',
+        line: 'source <(e2d completion bash)',
+      },
+      {
+        does: 'Install completion for fish',
         line: 'e2d completion fish > ~/.config/fish/completions/e2d.fish',
       },
     ],
@@ -372,9 +395,9 @@ export const commands: readonly Command[] = [
   },
   {
     words: ['version'],
-    summary: 'print the version of e2d',
+    summary: 'print the e2d version',
     flags: { json },
-    examples: [{ does: 'For a program', line: 'e2d version --json' }],
+    examples: [{ does: 'Print the version as JSON', line: 'e2d version --json' }],
     load: () => import('./commands/version.ts'),
   },
 ];

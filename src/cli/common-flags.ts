@@ -10,7 +10,7 @@ export const commonFlags = {
   verbose: optionOf('verbose'),
 };
 
-export const json = option(toggle, { group: 'Output', help: 'print JSON for a program' });
+export const json = option(toggle, { group: 'Output', help: 'print JSON' });
 
 /** Reuses node options as flags of a command. */
 export function pick(...names: readonly OptionName[]): Readonly<Record<string, Option>> {

@@ -6,29 +6,30 @@ export function etcdFailed(fault: EtcdFault): E2dError {
   // etcd answered, so the connection flags are correct.
   if (fault.code === 'no-leader') {
     return new E2dError(
-      `etcd has no leader, and serves nothing that takes a quorum: ${fault.message}.`,
+      `etcd has no leader, so requests that need quorum fail: ${fault.message}.`,
       {
         code: 'E2D_ETCD_FAILED',
         remedy:
-          'Bring the missing members back: "e2d status" names them. "e2d snapshot save --output FILE" ' +
-          'saves what this member holds even now, into a file; do so before anything else.',
+          'First run "e2d snapshot save --output FILE" to save this member\'s data; that works ' +
+          'without quorum. Then bring back the missing members, which "e2d status" lists.',
         cause: fault,
       },
     );
   }
   if (fault.code === 'no-space') {
-    return new E2dError(`etcd takes no writes, because its database is full: ${fault.message}.`, {
+    return new E2dError(`etcd rejects writes because its database is full: ${fault.message}.`, {
       code: 'E2D_ETCD_FAILED',
-      remedy: 'e2d makes room where it can; "e2d status" says if a person has to.',
+      remedy:
+        'e2d frees space automatically if it can. Run "e2d status" to see if you need to act.',
       cause: fault,
     });
   }
   if (fault.code === 'corrupt') {
     return new E2dError(
-      `etcd takes no writes, because the data of its members differs: ${fault.message}.`,
+      `etcd rejects writes because the members' data is inconsistent: ${fault.message}.`,
       {
         code: 'E2D_ETCD_FAILED',
-        remedy: '"e2d etcd check" names the member to replace, and "e2d node replace" does it.',
+        remedy: 'Run "e2d etcd check" to find the affected member, then "e2d node replace".',
         cause: fault,
       },
     );
@@ -37,14 +38,15 @@ export function etcdFailed(fault: EtcdFault): E2dError {
   if (fault.code === 'not-found') {
     return new E2dError(`${why}.`, {
       code: 'E2D_ETCD_FAILED',
-      remedy: 'This takes a cluster that e2d looks after: "e2d status" tells whether it does.',
+      remedy: 'This command needs a cluster that e2d manages. Run "e2d status" to check.',
       cause: fault,
     });
   }
-  return new E2dError(`etcd did not do what it was asked (${fault.code}): ${why}.`, {
+  return new E2dError(`The etcd request failed (${fault.code}): ${why}.`, {
     code: 'E2D_ETCD_FAILED',
     remedy:
-      'Check that it runs, and that --client-addr, --host, -n and the TLS files are the node’s.',
+      'Check that etcd is running, and that --client-addr, --host, -n and the TLS files match ' +
+      "the node's configuration.",
     cause: fault,
   });
 }

@@ -17,31 +17,31 @@ interface Topic {
 const topics: readonly Topic[] = [
   {
     word: 'running',
-    title: 'Run a node, and see what it does',
+    title: 'Run and monitor a node',
     shown: ['run', 'status', 'endpoints'],
     named: ['inspect', 'metrics', 'explain', 'replay', 'db'],
   },
   {
     word: 'changing',
-    title: 'Change the cluster, back it up, and put it right',
+    title: 'Manage, back up and restore a cluster',
     shown: ['cluster', 'snapshot', 'restore', 'recover'],
     named: ['node', 'reset', 'switchover', 'restart', 'defrag', 'adopt', 'release', 'ctl'],
   },
   {
     word: 'keys',
-    title: 'Keys, certificates and users',
+    title: 'Manage keys, certificates and users',
     shown: ['pki', 'gossip-key', 'etcd'],
     named: [],
   },
   {
     word: 'trying',
-    title: 'Try e2d out, and have it at hand',
+    title: 'Try out and set up e2d',
     shown: [],
     named: ['playground', 'simulate', 'completion', 'version'],
   },
 ];
 
-const purpose = 'e2d runs highly available etcd clusters: one e2d beside each etcd.';
+const purpose = 'e2d runs highly available etcd clusters, with one e2d alongside each etcd.';
 
 /**
  * Renders `e2d help`, grouped by purpose. It must fit in 24 lines including the prompt, so a
@@ -62,7 +62,7 @@ export function firstHelp(commands: readonly Command[]): string {
   ];
   return text([
     purpose,
-    'Usage: e2d COMMAND [OPTIONS]; "e2d help COMMAND" tells more of one.',
+    'Usage: e2d COMMAND [OPTIONS]. Run "e2d help COMMAND" for details.',
     ...topics.flatMap((topic) => ['', ...linesOf(topic)]),
   ]);
 }
@@ -96,7 +96,7 @@ export function overview(commands: readonly Command[]): string {
     'Examples:',
     ...commands.flatMap(({ examples }) => examples.slice(0, 1)).flatMap(exampleLines),
     '',
-    '"e2d COMMAND --help" lists the options of a command.',
+    'Run "e2d COMMAND --help" to list the options of a command.',
   ]);
 }
 
@@ -107,7 +107,7 @@ export function commandHelp(command: Command): string {
     `e2d ${words.join(' ')}: ${summary}`,
     '',
     `Usage: ${usage.join(' ')}`,
-    ...(argument?.choices ? [`${argument.name} is ${argument.choices.join(', ')}.`] : []),
+    ...(argument?.choices ? [`${argument.name} is one of: ${argument.choices.join(', ')}.`] : []),
     ...groupLines(flags),
     ...('config' in flags ? ['', ...sourcesNote(flags)] : []),
     '',
@@ -128,10 +128,10 @@ function sourcesNote(flags: Command['flags']): readonly string[] {
   const example = known.find((name) => name in flags && name !== 'config') ?? 'data-dir';
   const value = optionOf(example).kind.placeholder;
   const sentence =
-    `Each option of a node is a variable too, and a key of the --config file: --${example} is also ` +
-    `${variableOf(example)} and "${example}: ${value}". A flag outranks a variable, which outranks ` +
-    'the file.';
-  return [...wrap(sentence, lineWidth), 'Durations are written like 500ms, 30s, 5m or 1h30m.'];
+    'Each option of "e2d run" is also an environment variable and a key of the --config file: ' +
+    `--${example} is ${variableOf(example)} and "${example}: ${value}". Precedence: flag, ` +
+    'environment variable, config file, default.';
+  return [...wrap(sentence, lineWidth), 'Write durations as 500ms, 30s, 5m or 1h30m.'];
 }
 
 function groupLines(flags: Readonly<Record<string, Option>>): string[] {

@@ -75,6 +75,8 @@ async function knownHosts({ stateDir }: NodeConfig): Promise<readonly string[]> 
 }
 
 function addressMissingError(known: string): E2dError {
-  const sentence = `The others know this member at ${known}, which this machine does not have yet; --host can name another address.`;
+  const sentence =
+    `Peers know this member at ${known}, but this machine does not have that address yet. To ` +
+    'use another address, set --host.';
   return new E2dError(sentence, { code: 'E2D_NOT_READY' });
 }

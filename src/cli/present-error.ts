@@ -21,7 +21,7 @@ export function remedyOf({ remedy, code }: E2dError): string | undefined {
   return remedy ?? codes[code]?.remedy;
 }
 
-const defectRemedy = 'This is a defect of e2d; --verbose shows where it happened.';
+const defectRemedy = 'This is a bug in e2d. Run the command with --verbose for a stack trace.';
 
 function details(error: unknown): readonly string[] {
   const lines: string[] = [];

@@ -97,22 +97,20 @@ function argumentProblems(
   const called = `e2d ${words.join(' ')}`;
   if (wanted?.count !== undefined) {
     const count = given === undefined ? 0 : surplus.length + 1;
-    const sentence = `wrong number of arguments: "${called}" takes ${wanted.name}, not ${count}.`;
+    const sentence = `Wrong number of arguments: "${called}" takes ${wanted.name}, but got ${count}.`;
     return count === wanted.count ? [] : [sentence];
   }
   const isMany = wanted?.many === true;
-  const extra = isMany
-    ? []
-    : surplus.map((one) => `"${one}" is one argument too many for "${called}".`);
+  const extra = isMany ? [] : surplus.map((one) => `Unexpected argument "${one}" for "${called}".`);
   if (wanted === undefined) {
     return given === undefined
       ? []
-      : [`"${called}" takes no argument; "${given}" was given.`, ...extra];
+      : [`"${called}" takes no arguments, but got "${given}".`, ...extra];
   }
   const { choices, name, optional } = wanted;
   const fits = given === undefined ? optional === true : (choices?.includes(given) ?? true);
   if (fits) return extra;
-  const but = given === undefined ? 'none was given' : `not "${given}"`;
+  const but = given === undefined ? 'but got no argument' : `but got "${given}"`;
   return [
     `"${called}" needs ${choices ? `one of ${choices.join(', ')}` : name}, ${but}.`,
     ...extra,
@@ -156,10 +154,10 @@ function unknownCommand(args: readonly string[]): E2dError {
   const names = commands.map(({ words }) => words.join(' '));
   const message =
     family.length > 0 && given === first
-      ? `"e2d ${first}" needs another word: ${anyOf(family.map(({ words }) => words[1] ?? ''))}.`
-      : `e2d has no command "${given}".${didYouMean(given, names)}`;
+      ? `"e2d ${first}" needs a subcommand: ${anyOf(family.map(({ words }) => words[1] ?? ''))}.`
+      : `Unknown command "${given}".${didYouMean(given, names)}`;
   return new E2dError(message, {
     code: 'E2D_UNKNOWN_COMMAND',
-    remedy: '"e2d help" lists the commands.',
+    remedy: 'Run "e2d help" to list the commands.',
   });
 }

@@ -15,20 +15,19 @@ export function throwOnConfigProblems(
   if (missing.length === 0) return;
   throw new E2dError(missing.map(bounded).join(' '), {
     code: 'E2D_NOT_READY',
-    remedy: 'Correct the option, or have what it names be there; "e2d run" waits for it.',
+    remedy: 'Correct the option, or provide the missing file or address. "e2d run" waits for it.',
   });
 }
 
 /** Returns a single error for all problems in a configuration or a command line. */
 export function badConfig({ problems, warnings }: Findings, help: string): E2dError {
   const [only = ''] = problems.map(bounded);
-  const told =
-    problems.length === 1 ? only : `${problems.length} things are wrong:${list(problems)}`;
+  const told = problems.length === 1 ? only : `Found ${problems.length} problems:${list(problems)}`;
   // A warning may explain the problem. For example, a misspelt variable leaves the real one unset.
-  const also = warnings.length === 0 ? '' : `\nAlso worth a look:${list(warnings)}`;
+  const also = warnings.length === 0 ? '' : `\nWarnings:${list(warnings)}`;
   return new E2dError(told + also, {
     code: 'E2D_BAD_CONFIG',
-    remedy: `"${help}" shows every option and what it may be.`,
+    remedy: `Run "${help}" to list the options.`,
   });
 }
 

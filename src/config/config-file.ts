@@ -28,14 +28,14 @@ export function fromFile(path: string, yaml: string, findings: OpenFindings): re
       const line = yaml.slice(0, error.pos[0]).split('\n').length;
       const [, key = ''] = /^([a-z0-9-]+):/.exec(yaml.split('\n')[line - 1] ?? '') ?? [];
       const isTwice = error.code === 'DUPLICATE_KEY' && findOption(key) !== undefined;
-      const what = isTwice ? `gives ${key} a second time` : `is not valid YAML (${error.code})`;
+      const what = isTwice ? `sets ${key} a second time` : `is not valid YAML (${error.code})`;
       findings.problems.push(`${path} line ${line} ${what}.`);
     }
     return [];
   }
   const found: unknown = document.toJS({ maxAliasCount: 0 }) || {};
   if (typeof found !== 'object' || found === null || Array.isArray(found)) {
-    findings.problems.push(`${path} must be a list of "option: value" lines.`);
+    findings.problems.push(`${path} must contain "option: value" lines.`);
     return [];
   }
   const before = findings.problems.length;
@@ -43,7 +43,7 @@ export function fromFile(path: string, yaml: string, findings: OpenFindings): re
     findings.problems.length - before > mostProblems ? [] : fromEntry({ path, key, raw }, findings),
   );
   if (findings.problems.length - before > mostProblems) {
-    findings.problems.push(`${path} has more that is wrong.`);
+    findings.problems.push(`${path} has more problems, which are not shown.`);
   }
   return given;
 }
@@ -64,12 +64,12 @@ function fromEntry({ path, key, raw }: Entry, findings: OpenFindings): readonly 
   }
   const { kind, notInFile } = optionOf(option);
   if (notInFile) {
-    findings.problems.push(`${origin} is not allowed in a file.`);
+    findings.problems.push(`${origin} is not allowed in a config file.`);
     return [];
   }
   const text = asText(raw, kind.joinedBy);
   if (text === null) {
-    findings.problems.push(`${origin} must be ${kind.allowed}, and a single value.`);
+    findings.problems.push(`${origin} must be a single value: ${kind.allowed}.`);
     return [];
   }
   if (key !== option) findings.warnings.push(renamed(origin, option));

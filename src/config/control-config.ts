@@ -39,8 +39,8 @@ export async function decideRemoteControl(
   }
   if (tls === null || caCertFile === undefined) {
     findings.problems.push(
-      `${called('control-addr', origins)} is served by mutual TLS only, which needs ` +
-        '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key.',
+      `${called('control-addr', origins)} requires mutual TLS. Set --ca-cert, --server-cert, ` +
+        '--server-key, --peer-cert and --peer-key.',
     );
     return null;
   }
@@ -78,7 +78,7 @@ function reportTaken(
   );
   if (clash === undefined) return;
   problems.push(
-    `${called('control-addr', origins)} and ${called(clash.option, origins)} are both ` +
-      `${hostPort(own.host, own.port)}; each needs a port of its own.`,
+    `${called('control-addr', origins)} and ${called(clash.option, origins)} both use ` +
+      `${hostPort(own.host, own.port)}. Give them different ports.`,
   );
 }

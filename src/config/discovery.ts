@@ -63,7 +63,7 @@ export function isDnsLabel(name: string): boolean {
 
 /** The Kubernetes service through which clients find the cluster. */
 export const kubernetesService: Kind<KubernetesService> = {
-  allowed: 'the namespace and the name of a service, such as kube-system/etcd',
+  allowed: 'a namespace and a service name, such as kube-system/etcd',
   placeholder: 'NAMESPACE/NAME',
   parse: (given) => {
     const parts = given.split('/');

@@ -30,7 +30,7 @@ function readSmallFile(path: string): string {
   const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const { bytes, length } = startOf(file);
-    if (length > mostFileBytes) throw new Error(`it has more than ${mostFileBytes} bytes`);
+    if (length > mostFileBytes) throw new Error(`it is larger than ${mostFileBytes} bytes`);
     return bytes.toString('utf8', 0, length);
   } finally {
     closeSync(file);

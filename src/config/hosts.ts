@@ -52,8 +52,7 @@ export async function chooseHost(
     return resolve(called('client-addr', origins), client, { ...request, findings });
   }
   findings.missing.push(
-    'No interface that is up and has a link gives this machine an address besides loopback ones; ' +
-      '--host must say which address to use.',
+    'No active network interface has a non-loopback address. Set --host to the address to use.',
   );
   return undefined;
 }
@@ -89,16 +88,14 @@ export async function resolve(
   try {
     ip = await environment.resolveHost(host);
   } catch (error) {
-    findings.missing.push(
-      `${origin} names the host "${host}", which has no address (${textOf(error)}).`,
-    );
+    findings.missing.push(`Cannot resolve the host "${host}" of ${origin} (${textOf(error)}).`);
     return undefined;
   }
   if (isLoopback(ip) && !isLoopback(host) && values['required-cluster-size'] > 1) {
     // This happens with a wrong /etc/hosts, or while the machine has no other address yet.
     findings.missing.push(
-      `${origin} names the host "${host}", which is the loopback address ${ip} on this machine; ` +
-        'other machines cannot reach what binds it.',
+      `The host "${host}" of ${origin} resolves to the loopback address ${ip}, which other ` +
+        'machines cannot reach.',
     );
     return undefined;
   }

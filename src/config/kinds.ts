@@ -35,13 +35,13 @@ export const text: Kind<string> = {
 
 export const file: Kind<string> = {
   ...text,
-  allowed: 'the path of a file',
+  allowed: 'a file path',
   placeholder: 'FILE',
   completes: 'files',
 };
 
 export const files: Kind<readonly string[]> = {
-  allowed: 'paths of files separated by commas',
+  allowed: 'file paths separated by commas',
   placeholder: 'FILE,...',
   parse: (given) => {
     const paths = commaSeparated(given);
@@ -53,7 +53,7 @@ export const files: Kind<readonly string[]> = {
 
 export const directory: Kind<string> = {
   ...text,
-  allowed: 'the path of a directory',
+  allowed: 'a directory path',
   placeholder: 'DIR',
   completes: 'directories',
 };
@@ -171,7 +171,7 @@ export const addresses: Kind<readonly Address[]> = {
 };
 
 export const variableNames: Kind<readonly string[]> = {
-  allowed: 'names of environment variables separated by commas',
+  allowed: 'environment variable names separated by commas',
   placeholder: 'NAME,...',
   parse: (given) => {
     const names = commaSeparated(given);
@@ -182,7 +182,7 @@ export const variableNames: Kind<readonly string[]> = {
 
 /** Arguments separated by spaces, where quotes keep spaces, as in a shell. */
 export const programArguments: Kind<readonly string[]> = {
-  allowed: 'flags of etcd separated by spaces, such as "--max-txn-ops=256 --metrics=extensive"',
+  allowed: 'etcd flags separated by spaces, such as "--max-txn-ops=256 --metrics=extensive"',
   placeholder: 'ARGS',
   parse: (given) => {
     const word = /(?:[^\s"']|"[^"]*"|'[^']*')+/g;

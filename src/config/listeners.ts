@@ -102,8 +102,8 @@ function reportSharedPorts(all: All, origins: Origins, { problems }: OpenFinding
       if (a.port !== b.port || !(sameHost || loopback)) continue;
       const place = hostPort(isUnspecified(a.bind) ? b.bind : a.bind, a.port);
       problems.push(
-        `${called(role, origins)} and ${called(other, origins)} are both ${place}; ` +
-          'each needs a port of its own.',
+        `${called(role, origins)} and ${called(other, origins)} both use ${place}. Give them ` +
+          'different ports.',
       );
     }
   }
@@ -118,14 +118,15 @@ function warnOfExposure(
   const etcdExposed = exposed.some((role) => role !== 'gossip-addr');
   if (etcdExposed && tls === null) {
     warnings.push(
-      'etcd is reachable from other machines without TLS: anybody who can connect can read and ' +
-        'change everything. Give --ca-cert, --server-cert, --server-key, --peer-cert and --peer-key.',
+      'etcd is reachable from other machines without TLS, so anyone who can connect can read ' +
+        'and change all data. Set --ca-cert, --server-cert, --server-key, --peer-cert and ' +
+        '--peer-key.',
     );
   }
   const hasGossipKey = [values['gossip-key-file'], values['ca-key']].some(Boolean);
   if (exposed.includes('gossip-addr') && tls !== null && !hasGossipKey) {
     warnings.push(
-      'Gossip is not encrypted, although TLS is on: give --gossip-key-file, or --ca-key.',
+      'Gossip is not encrypted, although TLS is on. Set --gossip-key-file or --ca-key.',
     );
   }
 }
@@ -143,8 +144,8 @@ function reportHidden(
   if (hidden.length === listenerNames.length || values['required-cluster-size'] === 1) return;
   for (const role of hidden) {
     problems.push(
-      `${called(role, origins)} is on the loopback address ${all[role].advertise.ip}, where the ` +
-        'other machines of the cluster cannot reach it: give it the address of the others.',
+      `${called(role, origins)} uses the loopback address ${all[role].advertise.ip}, which ` +
+        "peers cannot reach. Use the same host as for this node's other addresses.",
     );
   }
 }

@@ -64,7 +64,8 @@ export async function loadConfig(
   const isKnown = () => isThere(join(paths.stateDir, 'identity.json'), environment);
   checkDiscoveryHasSize(values, origins, { findings, isKnown });
   throwOnConfigProblems({ ...findings, warnings: misspelt }, help);
-  if (listeners === undefined) throw new Error('no problem was told, and no address was found');
+  if (listeners === undefined)
+    throw new Error('no listen address was found, but no problem was reported');
   const config: NodeConfig = {
     ...settled(values, environment),
     ...security,
@@ -173,7 +174,7 @@ async function readFile(
   } catch (error) {
     const isAbsent = error instanceof Error && 'code' in error && error.code === 'ENOENT';
     if (isOwn && isAbsent) return [];
-    const remedy = isOwn ? '; ask as root, or name a node by --data-dir' : '';
+    const remedy = isOwn ? '. Run the command as root, or select a node with --data-dir' : '';
     const list = isOwn ? findings.problems : findings.missing;
     list.push(`${origin} cannot be read (${textOf(error)})${remedy}.`);
     return [];
@@ -284,7 +285,7 @@ function reportLongSocketPath(
     ? called('state-dir', origins)
     : called('data-dir', origins);
   problems.push(
-    `${origin} puts the control socket at "${socket}", which is longer than a socket's path may ` +
-      'be (107 bytes); give a shorter --state-dir.',
+    `${origin} puts the control socket at "${socket}", which exceeds the limit of 107 bytes ` +
+      'for a socket path. Use a shorter --state-dir.',
   );
 }

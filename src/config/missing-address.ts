@@ -13,7 +13,10 @@ export async function missingAddress(config: Listening): Promise<string | null> 
   const others = [gossip.host, ...(remoteControl === null ? [] : [remoteControl.host])];
   const ip = (await lackingAddress(urls)) ?? (await firstMissing(others));
   if (ip === null) return null;
-  return `This machine does not have the address ${ip}, where this node is to listen; if it never will, give --host one that it has.`;
+  return (
+    `Cannot listen on ${ip}, because this machine does not have that address. If that is ` +
+    'permanent, set --host to one of its addresses.'
+  );
 }
 
 /** Returns etcd's first listen address that the machine does not have, or null. */

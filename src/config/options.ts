@@ -7,13 +7,13 @@ import { snapshotOptions } from './snapshot-options.ts';
 
 const nodeName = kinds.matching(
   /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
-  'at most 63 letters, digits, dots, dashes and underscores, a letter or digit first',
+  'at most 63 letters, digits, dots, dashes and underscores, starting with a letter or digit',
   'NAME',
 );
 /** An etcd version, optionally written like a release tag: `v3.6.14`. */
 export const etcdVersion = kinds.matching(
   /^v?\d{1,4}\.\d{1,4}(\.\d{1,4})?$/,
-  'a version of etcd such as 3.6.6, or 3.6 for its newest patch',
+  'an etcd version such as 3.6.6, or 3.6 for the newest patch release',
   'VERSION',
 );
 
@@ -23,133 +23,148 @@ export const etcdVersion = kinds.matching(
 export const options = {
   name: option(nodeName, {
     group: 'Node',
-    help: "the member's name",
-    defaultNote: 'the name in the state dir, else a random one',
+    help: 'member name',
+    defaultNote: 'the name saved in the state directory, or else a random name',
   }),
   'data-dir': option(kinds.directory, {
     group: 'Node',
-    help: "etcd's data directory",
+    help: 'etcd data directory',
     default: 'data',
   }),
   'state-dir': option(kinds.directory, {
     group: 'Node',
-    help: "directory of e2d's own files and control socket",
-    defaultNote: 'e2d in the data directory',
+    help: "directory for e2d's own files and control socket",
+    defaultNote: 'DATA-DIR/e2d',
   }),
   host: option(kinds.host, {
     group: 'Node',
-    help: 'address to bind and advertise where another option leaves it open',
+    help: 'host to listen on and advertise, for addresses that do not specify one',
     defaultNote:
-      '127.0.0.1 for a single node without TLS, else one at which the others look, else the first non-loopback address',
+      '127.0.0.1 for a single node without TLS; otherwise the address by which peers find this ' +
+      'node, or the first non-loopback address',
   }),
   'client-addr': option(kinds.address, {
     group: 'Node',
-    help: 'address for clients of etcd',
+    help: 'listen address for etcd clients',
     default: ':2379',
   }),
   'peer-addr': option(kinds.address, {
     group: 'Node',
-    help: 'address for the other etcd members',
+    help: 'listen address for etcd peers',
     default: ':2380',
   }),
   'gossip-addr': option(kinds.address, {
     group: 'Node',
-    help: 'address for gossip, over TCP and UDP',
+    help: 'listen address for gossip (TCP and UDP)',
     default: ':7980',
   }),
   'control-addr': option(kinds.address, {
     group: 'Node',
-    help: 'address at which other machines ask this node and order it about, by --endpoint; needs TLS',
-    defaultNote: 'no remote control',
+    help:
+      'listen address of the remote admin API, which commands reach with --endpoint; ' +
+      'requires TLS',
+    defaultNote: 'off',
   }),
   'http-addr': option(kinds.address, {
     group: 'Node',
-    help: 'address for /metrics and health checks, over TLS where etcd has it; 127.0.0.1 unless a host is named',
+    help:
+      'listen address for /metrics and health checks; the host defaults to 127.0.0.1; uses TLS ' +
+      'if etcd does',
     defaultNote: 'none',
   }),
   'on-exit': option(kinds.choice('stop-etcd', 'keep-etcd', 'leave'), {
     group: 'Node',
-    help: 'what an orderly stop does with etcd; leave: its member leaves the cluster first',
+    help: 'what a graceful shutdown does: stop etcd, keep it running, or leave the cluster first',
     default: 'stop-etcd',
   }),
   observe: option(kinds.toggle, {
     group: 'Node',
-    help: 'change nothing, and record what e2d would do, beside another manager of etcd',
+    help: 'run alongside another etcd manager, change nothing, and record what e2d would do',
     default: 'false',
   }),
 
   'required-cluster-size': option(kinds.integerOf(1, 3, 5, 7), {
     group: 'Cluster',
-    help: 'number of members of the cluster',
+    help: 'number of members: 1, 3, 5 or 7',
     default: '1',
     short: 'n',
   }),
   'bootstrap-addrs': option(kinds.addresses, {
     group: 'Cluster',
-    help: 'gossip addresses of other nodes; needed for more than one member',
+    help: 'gossip addresses of other nodes; a multi-member cluster needs this or --peer-discovery',
   }),
   'gossip-label': option(nodeName, {
     group: 'Cluster',
-    help: 'name of the cluster in gossip: nodes with another one, or none, are not heard',
+    help: 'cluster name in gossip; nodes with a different label, or none, are ignored',
     defaultNote: 'none',
   }),
   'bootstrap-timeout': option(kinds.duration(1000), {
     group: 'Cluster',
-    help: 'how long the other nodes may take before an operator is called',
+    help: 'time to wait for the other nodes before reporting that an operator is needed',
     default: '30m',
   }),
   'health-check-interval': option(kinds.duration(100), {
     group: 'Cluster',
-    help: 'time between two looks at the members',
+    help: 'interval between health checks of the members',
     defaultNote: '1m, or a fifth of --health-check-timeout if that is less',
     formerly: ['healthcheck-interval'],
   }),
   'health-check-timeout': option(kinds.duration(1000), {
     group: 'Cluster',
-    help: 'how long a member must be gone before it may be removed',
+    help: 'time that a member must be unreachable before it can be removed',
     default: '5m',
     formerly: ['healthcheck-timeout'],
   }),
   'learner-timeout': option(kinds.duration(1000), {
     group: 'Cluster',
-    help: 'how long a new member may take to catch up',
+    help: 'time allowed for a new member to catch up',
     default: '10m',
   }),
   'max-removals-per-hour': option(kinds.integer(0, 1000), {
     group: 'Cluster',
-    help: 'automatic removals of members in any hour; past them e2d waits for an operator',
+    help:
+      'maximum number of automatic member removals in any hour; after that, e2d waits for an ' +
+      'operator',
     default: '3',
   }),
   'defrag-max-stall': option(kinds.durationOrOff(1000), {
     group: 'Cluster',
-    help: 'how long a member may stall so that its database is defragmented by itself',
+    help: 'longest stall of a member that automatic defragmentation may cause, or off',
     default: '30s',
   }),
 
   'ca-cert': option(kinds.file, {
     group: 'TLS',
-    help: 'certificate (PEM) of the authority that clients and members are checked against',
+    help: 'CA certificate (PEM) to verify clients and peers',
   }),
   'ca-key': option(kinds.file, {
     group: 'TLS',
-    help: "the authority's private key (PEM), of which the gossip key is derived",
+    help: 'CA private key (PEM), used to renew certificates and to derive the gossip key',
   }),
   'peer-ca-cert': option(kinds.file, {
     group: 'TLS',
-    help: 'certificate (PEM) of the authority that members alone are checked against',
+    help: 'separate CA certificate (PEM) to verify peers',
     defaultNote: '--ca-cert',
   }),
   'gossip-key-file': option(kinds.file, {
     group: 'TLS',
-    help: 'keys of gossip, one a line, the first to send with; overrules the one of --ca-key',
+    help:
+      'file of gossip keys, one per line; the first key encrypts; overrides the key derived ' +
+      'from --ca-key',
   }),
-  'server-cert': option(kinds.file, { group: 'TLS', help: 'certificate shown to clients' }),
+  'server-cert': option(kinds.file, {
+    group: 'TLS',
+    help: 'certificate (PEM) that etcd presents to clients',
+  }),
   'server-key': option(kinds.file, { group: 'TLS', help: 'private key of --server-cert' }),
-  'peer-cert': option(kinds.file, { group: 'TLS', help: 'certificate shown to other members' }),
+  'peer-cert': option(kinds.file, {
+    group: 'TLS',
+    help: 'certificate (PEM) that etcd presents to peers',
+  }),
   'peer-key': option(kinds.file, { group: 'TLS', help: 'private key of --peer-cert' }),
   'client-cert': option(kinds.file, {
     group: 'TLS',
-    help: 'certificate that e2d itself shows to etcd',
+    help: 'certificate (PEM) that e2d presents to etcd',
     defaultNote: '--peer-cert',
   }),
   'client-key': option(kinds.file, {
@@ -159,53 +174,53 @@ export const options = {
   }),
   'client-cert-auth': option(kinds.toggle, {
     group: 'TLS',
-    help: 'let in only clients with a certificate of the authority; members always need one',
+    help: 'require a client certificate signed by the CA; peers always need one',
     default: 'true',
   }),
   'tls-migration': option(kinds.choice('prepare', 'switch'), {
     group: 'TLS',
-    help: 'step by which a running cluster goes from plain HTTP to TLS, one node after the other',
-    defaultNote: 'TLS alone, where certificates are given',
+    help: 'current step of a rolling migration from plain HTTP to TLS',
+    defaultNote: 'TLS only, if certificates are set',
   }),
 
   'control-ca-cert': option(kinds.file, {
     group: 'TLS',
-    help: 'certificate (PEM) of the authority that clients of --control-addr are checked against',
+    help: 'CA certificate (PEM) to verify clients of the admin API',
     defaultNote: '--ca-cert',
   }),
 
   'etcd-bin-dir': option(kinds.directory, {
     group: 'etcd',
-    help: 'directory of etcd, etcdctl and etcdutl; searched before any other place',
+    help: 'directory that contains etcd, etcdctl and etcdutl; searched first',
   }),
   'etcd-cache-dir': option(kinds.directory, {
     group: 'etcd',
-    help: 'directory that e2d installs etcd into',
+    help: 'directory for downloaded etcd releases',
     defaultNote: '$XDG_CACHE_HOME/e2d/etcd',
   }),
   'etcd-version': option(etcdVersion, {
     group: 'etcd',
-    help: 'version of etcd to run',
-    defaultNote: 'that of the data or the cluster, else the newest',
+    help: 'etcd version to run',
+    defaultNote: 'that of the data or the cluster, or else the newest',
   }),
   'etcd-releases-url': option(kinds.webAddress('https', 'http'), {
     group: 'etcd',
-    help: "base address of a mirror of etcd's release archives",
-    defaultNote: 'the official one',
+    help: 'base URL of a mirror of the etcd releases',
+    defaultNote: 'the official releases',
   }),
   'etcd-extra-args': option(kinds.programArguments, {
     secret: true,
     group: 'etcd',
-    help: 'further flags for etcd',
+    help: 'additional flags for etcd',
   }),
   'etcd-pass-env': option(kinds.variableNames, {
     group: 'etcd',
-    help: 'environment variables that etcd may inherit from e2d',
+    help: 'environment variables to pass on to etcd',
   }),
 
   'peer-discovery': option(discoveryMethods, {
     group: 'Discovery',
-    help: 'find the other nodes through a cloud, DNS or a command; may be repeated',
+    help: 'discover peers through a cloud API, DNS or a command; can be repeated',
     formerly: ['provider'],
   }),
   'do-access-token': option(kinds.text, {
@@ -217,40 +232,40 @@ export const options = {
 
   zone: option(nodeName, {
     group: 'Discovery',
-    help: 'what this machine may fail together with, such as a rack: members are spread over zones',
-    defaultNote: 'the availability zone, where AWS finds the others',
+    help: 'failure domain of this machine, such as a rack; members are spread across zones',
+    defaultNote: 'the availability zone, with AWS discovery',
   }),
   'k8s-endpoints': option(kubernetesService, {
     group: 'Discovery',
-    help: 'keep a headless service in Kubernetes, by which clients find the members',
+    help: 'headless Kubernetes service to maintain, through which clients find the members',
   }),
 
   ...snapshotOptions,
 
   config: option(kinds.file, {
     group: 'Output',
-    help: 'YAML file of options, keyed by their flags without dashes in front',
-    defaultNote: '/etc/e2d.yaml, unless --data-dir or --state-dir name another node',
+    help: 'YAML config file; its keys are the flag names without the leading dashes',
+    defaultNote: '/etc/e2d.yaml, unless --data-dir or --state-dir is set',
     notInFile: true,
   }),
   'cluster-name': option(nodeName, {
     group: 'Output',
-    help: 'the cluster meant, where this machine has several: reads /etc/e2d/NAME.yaml',
+    help: 'select one of several clusters on this machine; reads /etc/e2d/NAME.yaml',
     notInFile: true,
   }),
   'log-level': option(kinds.choice('trace', 'debug', 'info', 'warn', 'error', 'fatal'), {
     group: 'Output',
-    help: 'least serious message to log',
+    help: 'minimum level to log',
     defaultNote: 'info, or debug with --verbose',
   }),
   'log-format': option(kinds.choice('json', 'pretty', 'journal'), {
     group: 'Output',
-    help: 'how the log is written, on standard error',
-    defaultNote: 'pretty on a terminal, journal below systemd, else json',
+    help: 'format of the log on standard error',
+    defaultNote: 'pretty on a terminal, journal under systemd, otherwise json',
   }),
   verbose: option(kinds.toggle, {
     group: 'Output',
-    help: 'log more, and show the cause of errors',
+    help: 'log more, and show the causes of errors',
     default: 'false',
     short: 'v',
   }),

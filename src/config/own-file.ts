@@ -31,13 +31,15 @@ export function chooseFile(
   { problems }: OpenFindings,
 ): ChosenFile | null {
   if (new Set(flags.filter(namesFile).map(({ option }) => option)).size > 1) {
-    problems.push('--config and --cluster-name both name a file: give one of them.');
+    problems.push('--config and --cluster-name both select a config file. Use only one of them.');
   }
   const naming = [...[...flags].reverse(), ...variables];
   const file = naming.find(namesFile);
   if (file === undefined) {
     const isElsewhere = naming.some(({ option }) => nodeSelectorOptions.includes(option));
-    return isElsewhere ? null : { path: ownFile, origin: `This machine's ${ownFile}`, isOwn: true };
+    return isElsewhere
+      ? null
+      : { path: ownFile, origin: `The default config file ${ownFile}`, isOwn: true };
   }
   const path = file.option === 'config' ? file.text : `${clusterConfigDirectory}/${file.text}.yaml`;
   return { path, origin: `${file.origin} "${path}"`, isOwn: false };

@@ -23,20 +23,20 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: OpenFindin
   if (size > 1 && isLost) {
     if (origins.has('bootstrap-addrs')) return;
     findings.problems.push(
-      `${called('required-cluster-size', origins)} ${size} needs --bootstrap-addrs, ` +
-        'the gossip address of at least one other node, or --peer-discovery.',
+      `${called('required-cluster-size', origins)} ${size} needs --bootstrap-addrs (the gossip ` +
+        'address of at least one other node) or --peer-discovery.',
     );
   }
   if (discovery?.some(({ name }) => name === 'do-tags') && !values['do-access-token']) {
     findings.problems.push(
-      `${called('peer-discovery', origins)} do-tags needs --do-access-token, best as a variable.`,
+      `${called('peer-discovery', origins)} do-tags needs --do-access-token, preferably set as ` +
+        'an environment variable.',
     );
   }
   if (size === 1 && seeds !== undefined) {
     findings.problems.push(
-      `${called('bootstrap-addrs', origins)} names other nodes, but the cluster is to have one ` +
-        'member: give -n 3 (or 5, or 7) on each node for a cluster of them, or leave ' +
-        '--bootstrap-addrs out for a cluster of this node alone.',
+      `${called('bootstrap-addrs', origins)} lists other nodes, but the cluster size is 1. Set ` +
+        '-n to 3, 5 or 7 on every node, or omit --bootstrap-addrs for a single-node cluster.',
     );
   }
 }
@@ -54,9 +54,8 @@ export function checkDiscoveryHasSize(
   // An existing node's disk may be mounted late, so a node that looks new waits and does not exit.
   const list = isKnown() ? findings.warnings : findings.missing;
   list.push(
-    `${called('peer-discovery', origins)} looks for other nodes, but nothing says how many the ` +
-      'cluster is to have: give -n 3 (or 5, or 7) on each node, or -n 1 for a cluster of this ' +
-      'node alone.',
+    `${called('peer-discovery', origins)} is set, but the cluster size is not. Set -n to 3, 5 ` +
+      'or 7 on every node, or use -n 1 for a single-node cluster.',
   );
 }
 
@@ -86,7 +85,7 @@ function checkEtcdArguments(values: OptionValues, origins: Origins, findings: Op
   for (const { flag } of parseExtraArguments(args).flags) {
     if (!flag.startsWith('unsafe-')) continue;
     findings.warnings.push(
-      `${called('etcd-extra-args', origins)} holds --${flag}, with which etcd may lose writes.`,
+      `${called('etcd-extra-args', origins)} includes --${flag}, which can make etcd lose writes.`,
     );
   }
 }

@@ -22,8 +22,8 @@ export function checkShadow(
 ): void {
   if (!observe || relative(dataDir, stateDir).startsWith('..')) return;
   problems.push(
-    `--observe needs a --state-dir outside of ${dataDir}, where it writes nothing: for example ` +
-      '--state-dir /var/lib/e2d-observe.',
+    `--observe needs a --state-dir outside ${dataDir}, because it must not write there. For ` +
+      'example, use --state-dir /var/lib/e2d-observe.',
   );
 }
 

@@ -25,9 +25,9 @@ export function snapshotConfigOf(
   throwOnConfigProblems({ ...findings, warnings: [] }, help);
   const config = decideSnapshots(values, directory);
   if (config !== null) return config;
-  throw new E2dError('No --snapshot-backup-url says where the snapshots are.', {
+  throw new E2dError('No backup store is configured.', {
     code: 'E2D_BAD_CONFIG',
-    remedy: 'Give the URL that the nodes are run with, or set E2D_SNAPSHOT_BACKUP_URL.',
+    remedy: 'Set --snapshot-backup-url or E2D_SNAPSHOT_BACKUP_URL to the URL that the nodes use.',
   });
 }
 

@@ -11,18 +11,18 @@ const storeUrl = kinds.matching(
 /** Checks only the shape. Full parsing needs a package that most commands do not load. */
 const cronExpression = kinds.matching(
   /^\S+( \S+){4}$/,
-  'five fields of cron, in UTC, such as "0 3 * * *" for 3:00 every day',
+  'a five-field cron expression in UTC, such as "0 3 * * *" for 03:00 every day',
   'CRON',
 );
 const region = kinds.matching(
   /^[a-z0-9][a-z0-9-]{0,62}$/i,
-  'the name of a region such as eu-central-1',
+  'a region name such as eu-central-1',
   'REGION',
 );
 
 const storageAccount = kinds.matching(
   /^[a-z0-9]{3,24}(\.[a-z0-9-]+)*$/,
-  'the name of a storage account, or its host such as backups.blob.core.windows.net',
+  'a storage account name, or its host such as backups.blob.core.windows.net',
   'ACCOUNT',
 );
 
@@ -31,32 +31,36 @@ export const snapshotOptions = {
   'snapshot-backup-url': option(storeUrl, {
     group,
     help:
-      'where snapshots are kept: file:///DIR, s3://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, ' +
+      'URL of the backup store: file:///DIR, s3://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, ' +
       'gs://BUCKET/PREFIX or https://REGION.digitaloceanspaces.com/BUCKET/PATH',
   }),
   'snapshot-interval': option(kinds.duration(1000), {
     group,
-    help: 'time between two snapshots while changes are not stored; none while nothing changes',
+    help: 'interval between snapshots if continuous backup is off; skipped if nothing changed',
     defaultNote: '1m',
   }),
   'snapshot-schedule': option(cronExpression, {
     group,
-    help: 'times of snapshots, in place of --snapshot-interval',
+    help: 'cron schedule for snapshots, in UTC; replaces --snapshot-interval',
     defaultNote: 'none',
   }),
   'backup-delay': option(kinds.durationOrOff(1000), {
     group,
-    help: 'time in which every change is to be in the store, or off: then only snapshots are',
+    help:
+      'continuous backup: target time for a write to reach the backup store, or off for ' +
+      'snapshots only',
     defaultNote: '5s; off with --snapshot-interval, --snapshot-schedule or --control-store',
   }),
   'backup-full-interval': option(kinds.duration(1000), {
     group,
-    help: 'time between two snapshots while --backup-delay has changes stored',
+    help: 'interval between snapshots if continuous backup is on',
     default: '24h',
   }),
   'backup-max-requests': option(kinds.integer(1_000, 1_000_000_000), {
     group,
-    help: 'most requests a month for changes, by a longer --backup-delay; each 8 MB take one more',
+    help:
+      'monthly limit on upload requests for continuous backup, met by raising --backup-delay; ' +
+      'each 8 MB needs one more request',
     defaultNote: 'no limit',
   }),
   'snapshot-compression': option(kinds.toggle, {
@@ -66,115 +70,119 @@ export const snapshotOptions = {
   }),
   'snapshot-encryption': option(kinds.toggle, {
     group,
-    help: 'encrypt snapshots; needs --ca-key or --snapshot-encryption-key-file',
+    help: 'encrypt snapshots; requires --ca-key or --snapshot-encryption-key-file',
     default: 'false',
   }),
   'snapshot-encryption-key-file': option(kinds.file, {
     group,
-    help: 'encrypt snapshots with the key in this file instead of that of --ca-key',
+    help: 'encrypt snapshots with the key in this file, instead of a key derived from --ca-key',
   }),
   'snapshot-decryption-key-file': option(kinds.files, {
     group,
-    help: 'more keys or CA keys for reading backups, never for encrypting; can be repeated',
+    help: 'additional keys or CA keys, used only to decrypt backups; can be repeated',
   }),
   'snapshot-keep-all': option(kinds.age, {
     group,
-    help: 'age up to which every snapshot is kept',
+    help: 'keep all snapshots up to this age',
     default: '1h',
   }),
   'snapshot-keep-hourly': option(kinds.age, {
     group,
-    help: 'age up to which one snapshot of each hour is kept',
+    help: 'keep one snapshot per hour up to this age',
     default: '7d',
   }),
   'snapshot-keep-daily': option(kinds.age, {
     group,
-    help: 'age up to which one snapshot of each day is kept',
+    help: 'keep one snapshot per day up to this age',
     default: '1y',
   }),
   'snapshot-keep-count': option(kinds.integer(1, 1_000_000), {
     group,
-    help: 'most snapshots to keep, whatever their age',
+    help: 'maximum number of snapshots to keep, regardless of age',
     defaultNote: 'no limit',
   }),
   'snapshot-verify-interval': option(kinds.durationOrOff(1000, kinds.offOrZero), {
     group,
-    help: 'time between two proofs, each of which restores a snapshot into a scratch etcd, or off',
+    help: 'interval between restore tests, which restore a snapshot into a temporary etcd, or off',
     default: '24h',
   }),
   'restore-policy': option(kinds.choice('auto', 'manual'), {
     group,
-    help: 'whether a cluster that lost all its data restores by itself or waits for an operator',
+    help:
+      'whether a cluster that lost all its data is restored automatically or waits for an ' +
+      'operator',
     default: 'auto',
   }),
   'restore-presume-lost-after': option(kinds.durationOrOff(1000, kinds.offOrZero), {
     group,
-    help: 'how long new machines miss the members of a lost cluster until they restore it, or off',
+    help:
+      'time that new machines wait for the members of a lost cluster before they restore it ' +
+      'automatically, or off',
     default: 'off',
   }),
   'control-store': option(kinds.toggle, {
     group,
-    help: "heed the files in the store by which etcd-manager's tools order a cluster about",
+    help: "follow the control files that etcd-manager's tools write to the backup store",
     default: 'false',
   }),
   's3-endpoint': option(kinds.webAddress('https', 'http'), {
     group,
-    help: 'address of an S3-compatible service for an s3:// URL',
-    defaultNote: "that of AWS's region",
+    help: 'URL of an S3-compatible service, for an s3:// backup store',
+    defaultNote: 'the AWS endpoint of the region',
   }),
   's3-region': option(region, {
     group,
     help: 'region of the bucket',
-    defaultNote: "the AWS configuration's, else the instance's",
+    defaultNote: 'from the AWS configuration, or else the instance',
   }),
   's3-host-style': option(kinds.toggle, {
     group,
-    help: 'put the bucket before the host of --s3-endpoint, as in https://BUCKET.HOST',
+    help: 'use virtual-hosted-style URLs (https://BUCKET.HOST) with --s3-endpoint',
     default: 'false',
   }),
   's3-ca-cert': option(kinds.file, {
     group,
-    help: 'authority to trust for the S3 service, beside the usual ones',
+    help: 'additional CA certificate (PEM) to trust for the S3 service',
   }),
   's3-proxy': option(kinds.webAddress('http', 'https'), {
     group,
-    help: 'proxy on the way to the S3 service, and to nothing else',
+    help: 'proxy for S3 requests only',
     secret: true,
   }),
   's3-kms-key-id': option(kinds.text, {
     group,
-    help: 'key of AWS KMS that the bucket is to encrypt with, by its id or ARN',
-    defaultNote: "the bucket's own",
+    help: 'ID or ARN of the AWS KMS key for server-side encryption',
+    defaultNote: "the bucket's setting",
   }),
   'azure-account': option(storageAccount, {
     group,
-    help: 'storage account of an azblob:// URL, by its name or its host',
-    defaultNote: 'that of AZURE_STORAGE_ACCOUNT',
+    help: 'name or host of the storage account, for an azblob:// backup store',
+    defaultNote: '$AZURE_STORAGE_ACCOUNT',
   }),
   'aws-access-key': option(kinds.text, {
     group,
-    help: 'AWS access key id',
-    defaultNote: "AWS's own chain of credentials",
+    help: 'AWS access key ID',
+    defaultNote: 'the AWS credential chain',
     secret: true,
   }),
   'aws-secret-key': option(kinds.text, {
     group,
-    help: 'secret of --aws-access-key',
+    help: 'AWS secret access key',
     secret: true,
   }),
   'aws-role-session-name': option(kinds.text, {
     group,
-    help: 'name of the session when a role of AWS is assumed',
+    help: 'session name to use when assuming an AWS role',
   }),
   'do-spaces-key': option(kinds.text, {
     group,
-    help: 'DigitalOcean Spaces key',
+    help: 'DigitalOcean Spaces access key',
     formerly: ['digitalocean-spaces-key'],
     secret: true,
   }),
   'do-spaces-secret': option(kinds.text, {
     group,
-    help: 'secret of --do-spaces-key',
+    help: 'DigitalOcean Spaces secret key',
     formerly: ['digitalocean-spaces-secret'],
     secret: true,
   }),

@@ -18,8 +18,8 @@ export function checkSnapshots(
   const location = locate(values, origins, findings);
   if (location?.kind === 'file' && !location.path.startsWith('/')) {
     findings.warnings.push(
-      `${called('snapshot-backup-url', origins)} ${location.place} is below the working directory: ` +
-        `for /${location.path} write file:///${location.path}.`,
+      `${called('snapshot-backup-url', origins)} ${location.place} is relative to the working ` +
+        `directory. For /${location.path}, write file:///${location.path}.`,
     );
   }
   checkEncryption(values, origins, findings);
@@ -34,8 +34,8 @@ export function checkSnapshots(
     if (values['snapshot-backup-url'] === undefined && !isOfService) {
       // An operator who sets snapshot options expects snapshots to be taken.
       findings.problems.push(
-        `${called(name, origins)} is given without --snapshot-backup-url, so that there would be ` +
-          'no snapshots: name their store, or leave the option out.',
+        `${called(name, origins)} is set without --snapshot-backup-url, so no snapshots would ` +
+          'be taken. Set a backup store, or remove the option.',
       );
       continue;
     }
@@ -74,18 +74,18 @@ function checkEncryption(
   const encryption = called('snapshot-encryption', origins);
   if (asked && !hasKeyFile && values['ca-key'] === undefined) {
     problems.push(
-      `${encryption} needs --ca-key, of which the key is derived, or --snapshot-encryption-key-file.`,
+      `${encryption} needs --ca-key (to derive the key from) or --snapshot-encryption-key-file.`,
     );
   }
   if (!asked && hasKeyFile && origins.has('snapshot-encryption')) {
     problems.push(
-      `${encryption} false contradicts ${called('snapshot-encryption-key-file', origins)}, ` +
-        'which asks for encryption.',
+      `${encryption} false conflicts with ${called('snapshot-encryption-key-file', origins)}, ` +
+        'which turns encryption on.',
     );
   }
   if (values['snapshot-compression'] && (asked || hasKeyFile)) {
     warnings.push(
-      `${called('snapshot-compression', origins)} has no effect on snapshots that are encrypted.`,
+      `${called('snapshot-compression', origins)} has no effect on encrypted snapshots.`,
     );
   }
 }
@@ -102,7 +102,7 @@ function checkPair(
 ): void {
   const [present, missing] = values[pair[0]] === undefined ? [pair[1], pair[0]] : pair;
   if (values[present] === undefined || values[missing] !== undefined) return;
-  findings.problems.push(`${called(present, origins)} needs --${missing} beside it.`);
+  findings.problems.push(`${called(present, origins)} also needs --${missing}.`);
 }
 
 const spacesOptions = ['do-spaces-key', 'do-spaces-secret'] as const;
@@ -132,10 +132,12 @@ function idleOptions(values: SnapshotValues, location: StoreLocation | undefined
     return { names: snapshotOptionNames, condition: 'without --snapshot-backup-url' };
   }
   if (location?.kind === 'file') {
-    return { names: serviceOptions, condition: 'on snapshots in a folder' };
+    return { names: serviceOptions, condition: 'on a file:// backup store' };
   }
-  if (location?.kind === 'azblob') return { names: s3Options, condition: 'on a store of Azure' };
-  if (location?.kind === 'gs') return { names: serviceOptions, condition: 'on a store of Google' };
+  if (location?.kind === 'azblob')
+    return { names: s3Options, condition: 'on an Azure backup store' };
+  if (location?.kind === 'gs')
+    return { names: serviceOptions, condition: 'on a Google Cloud backup store' };
   const names = location?.isSpaces === false ? [...spacesOptions, ...azureOptions] : azureOptions;
-  return { names, condition: 'on a store of another service' };
+  return { names, condition: 'on this type of backup store' };
 }

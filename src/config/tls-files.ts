@@ -84,7 +84,7 @@ export function reportUnreadable(
     environment.readFile(path);
   } catch (error) {
     const isForbidden = error instanceof Error && 'code' in error && error.code === 'EACCES';
-    const who = isForbidden ? `: user ${environment.userName} must be able to` : '';
+    const who = isForbidden ? `. Give user ${environment.userName} read access` : '';
     findings.missing.push(`${origin} "${path}" cannot be read (${textOf(error)})${who}.`);
   }
 }
@@ -101,22 +101,18 @@ function reportMissing(
     const [cert, key] = [`${role}-cert`, `${role}-key`] as const;
     if (paths.has(cert) === paths.has(key)) continue;
     const [given, missing] = paths.has(cert) ? [cert, key] : [key, cert];
-    problems.push(`${called(given, origins)} is given without --${missing}.`);
+    problems.push(`${called(given, origins)} is set without --${missing}.`);
   }
-  const asker = `${called(first, origins)} asks for TLS, which also needs`;
+  const asker = `${called(first, origins)} turns on TLS, which also needs`;
   if (!paths.has('ca-cert')) {
-    problems.push(`${asker} --ca-cert: nobody could be told from a stranger.`);
+    problems.push(`${asker} --ca-cert to verify certificates.`);
   }
   if (!needsEtcdCertificates) return;
   if (!paths.has('server-cert') && !paths.has('server-key')) {
-    problems.push(
-      `${asker} --server-cert and --server-key: etcd could show nothing to its clients.`,
-    );
+    problems.push(`${asker} --server-cert and --server-key for client connections.`);
   }
   if (!paths.has('peer-cert') && !paths.has('peer-key')) {
-    problems.push(
-      `${asker} --peer-cert and --peer-key: etcd could show nothing to the other members.`,
-    );
+    problems.push(`${asker} --peer-cert and --peer-key for peer connections.`);
   }
 }
 
@@ -132,14 +128,14 @@ function reportClientAuth(
   const origin = called('client-cert-auth', origins);
   if (tls && !values['client-cert-auth']) {
     findings.warnings.push(
-      `Clients of etcd are asked for no certificate, because ${origin} is false: anybody who can ` +
-        "connect may do whatever etcd's own users and roles do not forbid.",
+      `etcd does not require client certificates, because ${origin} is false. Anyone who can ` +
+        "connect is limited only by etcd's own users and roles.",
     );
   }
   if (tls || !values['client-cert-auth'] || !origins.has('client-cert-auth')) return;
   findings.problems.push(
-    `${origin} is given without TLS, so that nobody would be asked for a certificate: give ` +
-      '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key too.',
+    `${origin} is set without TLS, so no client certificate would be checked. Also set ` +
+      '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key.',
   );
 }
 
@@ -150,8 +146,8 @@ function reportMigration(
   if (values['tls-migration'] === undefined) return;
   if (asksForTls.some((option) => paths.has(option))) return;
   findings.problems.push(
-    `${called('tls-migration', origins)} is given without TLS: give --ca-cert, --server-cert, ` +
-      '--server-key, --peer-cert and --peer-key too.',
+    `${called('tls-migration', origins)} is set without TLS. Also set --ca-cert, ` +
+      '--server-cert, --server-key, --peer-cert and --peer-key.',
   );
 }
 

@@ -27,7 +27,7 @@ export function readValues(
     const read = given === undefined ? undefined : option.kind.parse(given.text);
     if (given !== undefined && read === undefined) {
       const shown = option.secret
-        ? ' (its value is not shown)'
+        ? ' (value hidden)'
         : ` ${JSON.stringify(shortened(withoutUser(given.text), mostShown))}`;
       findings.problems.push(`${given.origin}${shown} must be ${option.kind.allowed}.`);
     }

@@ -28,13 +28,13 @@ export function fromVariables(env: Environment, findings: OpenFindings): readonl
   for (const variable of Object.keys(env)) {
     if (!variable.startsWith('E2D_') || known.has(variable)) continue;
     const meant = ofKubernetes.test(variable) ? '' : didYouMean(variable, known);
-    const sentence = `${shortened(variable, 80)} is not a variable that e2d knows`;
-    if (meant === '') findings.warnings.push(`${sentence}; it is ignored.`);
+    const sentence = `${shortened(variable, 80)} is not a known environment variable`;
+    if (meant === '') findings.warnings.push(`${sentence} and is ignored.`);
     else findings.problems.push(`${sentence}.${meant}`);
   }
   return given;
 }
 
 export function renamed(old: string, current: string): string {
-  return `${old} is the former name of ${current}; please use the new one.`;
+  return `${old} is deprecated. Use ${current} instead.`;
 }

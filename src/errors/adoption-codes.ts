@@ -4,17 +4,17 @@ import type { CodeMeaning } from './code-meaning.ts';
 export const adoptionCodes = {
   E2D_ADOPT_REFUSED: {
     exit: 1,
-    sentence: 'An etcd cannot be taken over from another manager, or left to one, as things are.',
-    remedy: 'Do what the message says, and run it again; nothing was changed.',
+    sentence: 'etcd cannot be adopted or released in its current state.',
+    remedy: 'Nothing was changed. Fix the reported problem and run the command again.',
   },
   E2D_ADOPT_SYSTEMD: {
     exit: 1,
-    sentence: 'The way of an etcd to e2d, or back, takes something that systemd does not do.',
-    remedy: 'Call the command as root, and again once systemd does that.',
+    sentence: 'A systemd operation failed while adopting or releasing etcd.',
+    remedy: 'Fix the systemd problem, then run the command again as root.',
   },
   E2D_ADOPT_UNFINISHED: {
     exit: 1,
-    sentence: 'The way of an etcd to e2d, or back, was begun, and is not done.',
-    remedy: 'Run the command again: it goes on from where it was.',
+    sentence: 'Adopting or releasing etcd started but did not finish.',
+    remedy: 'Run the command again to resume.',
   },
 } satisfies Readonly<Record<string, CodeMeaning>>;

@@ -4,49 +4,51 @@ import type { CodeMeaning } from './code-meaning.ts';
 export const controlCodes = {
   E2D_CONTROL_ADDR: {
     exit: 1,
-    sentence: 'Remote control cannot be served at its address.',
-    remedy: 'Give --control-addr an address of this machine with a port that nothing else uses.',
+    sentence: 'Cannot listen on the admin API address.',
+    remedy: 'Set --control-addr to a local address with a free port.',
   },
   E2D_CONTROL_DENIED: {
     exit: 1,
-    sentence: 'Who asks may not ask this of the running e2d.',
+    sentence: 'The caller is not authorized to make this request.',
     remedy:
-      'Ask as the user that e2d runs as or as root; from afar, with a certificate of the role.',
+      'Run the command as root or as the user that runs e2d. For the admin API, use a ' +
+      'certificate with the required role.',
   },
   E2D_CONTROL_FAILED: {
     exit: 1,
-    sentence: 'The control socket cannot be used, or closed before it answered.',
-    remedy: 'Try again, and look at the log of e2d.',
+    sentence: 'The connection to the control socket failed, or closed without a response.',
+    remedy: 'Try again, and check the e2d log.',
   },
   E2D_CONTROL_FILE: {
     exit: 1,
-    sentence: 'What the tools of etcd-manager keep in a store is missing there, or is damaged.',
-    remedy: 'Write it anew with "e2d ctl configure-cluster".',
+    sentence: 'An etcd-manager control file in the backup store is missing or damaged.',
+    remedy: 'Run "e2d ctl configure-cluster" to write it again.',
   },
   E2D_CONTROL_MISMATCH: {
     exit: 1,
-    sentence: 'What answers at the control socket does not speak as this e2d does.',
-    remedy: 'Use the version of e2d that runs there.',
+    sentence: 'The process at the control socket uses an incompatible protocol.',
+    remedy: 'Use the same version of e2d as the running node.',
   },
   E2D_CONTROL_REFUSED: {
     exit: 1,
     sentence: 'The running e2d refused the request.',
-    remedy: 'Do what its reason says.',
+    remedy: 'Fix the cause that the message names.',
   },
   E2D_CONTROL_SOCKET: {
     exit: 1,
-    sentence: 'The control socket cannot be made.',
+    sentence: 'The control socket cannot be created.',
     remedy: 'Choose a --state-dir with a shorter path that this user can write to.',
   },
   E2D_CONTROL_TIMEOUT: {
     exit: 1,
-    sentence: 'The running e2d did not answer in time.',
-    remedy: 'Look at its log and try again.',
+    sentence: 'The running e2d did not respond in time.',
+    remedy: 'Check its log and try again.',
   },
   E2D_CONTROL_UNTRUSTED: {
     exit: 1,
-    sentence: 'What answers may be somebody else than the e2d that was meant: nothing was asked.',
+    sentence: 'The identity of the node could not be verified, so no request was sent.',
     remedy:
-      'Look at who owns the state dir; from afar, check --ca-cert and the host of --endpoint.',
+      'Check the owner of the state directory. For the admin API, check --ca-cert and the host ' +
+      'in --endpoint.',
   },
 } satisfies Readonly<Record<string, CodeMeaning>>;

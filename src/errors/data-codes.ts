@@ -5,47 +5,49 @@ export const dataCodes: Readonly<Record<string, CodeMeaning>> = {
   E2D_DATA_AGREES: {
     exit: 1,
     sentence:
-      'The data of the members differs, and the one that is to be replaced has that of most.',
-    remedy: 'Replace the member that differs: "e2d etcd check" names it.',
+      "The members' data is inconsistent, but the member to replace agrees with the majority.",
+    remedy: 'Run "e2d etcd check" to find the inconsistent member, and replace that one.',
   },
   E2D_DATA_AT_STAKE: {
     exit: 1,
-    sentence: 'There is data that a restore would leave behind, and nobody gave it up.',
-    remedy: 'Data outranks a snapshot: look after it, or give up its lineage by name.',
+    sentence: 'The restore would discard existing data, and no operator has confirmed that.',
+    remedy: 'Recover the existing data, or confirm with --lineage that it can be discarded.',
   },
   E2D_DATA_CHANGED: {
     exit: 1,
-    sentence: 'The data dir changed between the decision to start etcd and its start.',
-    remedy: 'Nothing: the node looks at it anew, and decides again.',
+    sentence: 'The data directory changed just before etcd was to start.',
+    remedy: 'No action is needed. The node checks the directory again.',
   },
   E2D_DATA_DIR: {
     exit: 1,
-    sentence: 'The data dir cannot be used.',
-    remedy: 'Let the user that e2d runs as have that very directory: another one would be empty.',
+    sentence: 'The data directory cannot be used.',
+    remedy:
+      'Give the user that runs e2d access to it. Do not switch to another directory, which ' +
+      'would not have the data.',
   },
   E2D_DB_FAILED: {
     exit: 1,
-    sentence: 'The tables of an application could not be read from etcd.',
-    remedy: 'The sentence says what was in the way; nothing was changed.',
+    sentence: 'The e2db tables could not be read from etcd.',
+    remedy: 'Nothing was changed. Fix the cause that the message names.',
   },
   E2D_DB_FILTER: {
     exit: 2,
-    sentence: 'The rows that are asked for cannot be looked for like that.',
-    remedy: 'Write COLUMN=VALUE; "e2d db tables NAMESPACE" lists the columns.',
+    sentence: 'The row filter is invalid.',
+    remedy: 'Use COLUMN=VALUE. Run "e2d db tables NAMESPACE" to list the columns.',
   },
   E2D_DB_TABLE: {
     exit: 2,
-    sentence: 'No application keeps such a table in etcd.',
-    remedy: '"e2d db tables" lists those that there are.',
+    sentence: 'The e2db table does not exist.',
+    remedy: 'Run "e2d db tables" to list the tables.',
   },
   E2D_DEFRAG_HELD_UP: {
     exit: 1,
-    sentence: 'A defragmentation has not begun, or does not go on: something else comes first.',
-    remedy: 'Look at "e2d status", and run it again.',
+    sentence: 'Another operation is blocking the defragmentation.',
+    remedy: 'Check "e2d status", then run the command again.',
   },
   E2D_RESET_FAILED: {
     exit: 1,
-    sentence: 'A reset could not remove one of the files of the node.',
+    sentence: "A reset could not remove one of the node's files.",
     remedy: 'Make its directory writable for this user, then run the same command again.',
   },
   E2D_RESET_REFUSED: {

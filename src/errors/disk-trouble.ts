@@ -2,19 +2,19 @@ import { E2dError, textOf } from './e2d-error.ts';
 
 /** The remedy for `EROFS`. systemd's `ProtectSystem=` makes most paths read-only for a service. */
 export const readOnlyRemedy =
-  'Mount that disk for writing. Where e2d is a service, its unit must name the folder, too ' +
-  '("systemctl edit e2d", with ReadWritePaths= below [Service]); then restart it.';
+  'Remount the disk read-write. If e2d is a systemd service, also run "systemctl edit e2d" and ' +
+  'add the directory to ReadWritePaths= under [Service]. Then restart e2d.';
 
 /** Remedies, by errno name, for errors that last until a disk, a permission or a limit is fixed. */
 const remedies: Readonly<Record<string, string>> = {
-  ENOSPC: 'Make room on that disk.',
-  EDQUOT: 'Make room on that disk, or raise the quota of the user that e2d runs as.',
+  ENOSPC: 'Free space on that disk.',
+  EDQUOT: 'Free space on that disk, or raise the quota of the user that runs e2d.',
   EROFS: readOnlyRemedy,
-  EIO: 'Look at that disk: the log of the kernel ("dmesg") says more.',
-  EMFILE: 'Raise the limit of open files for e2d ("ulimit -n", or LimitNOFILE= of systemd).',
-  ENFILE: 'Raise the limit of open files of this machine (sysctl fs.file-max).',
-  EACCES: 'Let the user that e2d runs as read and write it.',
-  EPERM: 'Let the user that e2d runs as read and write it.',
+  EIO: 'Check the disk. Run "dmesg" to see the kernel\'s errors.',
+  EMFILE: 'Raise the open file limit for e2d ("ulimit -n", or LimitNOFILE= in systemd).',
+  ENFILE: "Raise the system's open file limit (sysctl fs.file-max).",
+  EACCES: 'Give the user that runs e2d read and write access.',
+  EPERM: 'Give the user that runs e2d read and write access.',
 };
 
 /** Tells whether a disk is full or read-only, as it is after an error until it is remounted. */
@@ -35,7 +35,7 @@ export function explainDiskTrouble(thrown: unknown, folder?: string): unknown {
   const isOfFiles = path !== undefined || !['EACCES', 'EPERM'].includes(code);
   if (remedy === undefined || !isOfFiles) return thrown;
   const where = path === undefined && folder !== undefined ? ` in ${folder}` : '';
-  return new E2dError(`A file that e2d needs${where} cannot be used: ${textOf(thrown)}.`, {
+  return new E2dError(`Cannot read or write a file${where}: ${textOf(thrown)}.`, {
     code: 'E2D_DISK',
     remedy,
     cause: thrown,

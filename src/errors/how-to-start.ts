@@ -4,4 +4,4 @@
  * node.
  */
 export const howToStart =
-  '"systemctl start e2d" where it is a service, else by the very command line of before';
+  '"systemctl start e2d" (or its previous command line, if it is not a service)';

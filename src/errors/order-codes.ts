@@ -9,8 +9,8 @@ export const clusterRequestCodes = {
   },
   E2D_ONLY_OBSERVES: {
     exit: 2,
-    sentence: 'The options are those of an e2d that changes nothing (--observe).',
-    remedy: 'Do it with the manager that runs this etcd, or with etcdctl.',
+    sentence: 'The node is in observe mode (--observe), so it makes no changes.',
+    remedy: 'Use the manager that runs this etcd, or etcdctl.',
   },
   E2D_PREFLIGHT_FAILED: {
     exit: 1,
@@ -20,17 +20,17 @@ export const clusterRequestCodes = {
   },
   E2D_SUPERSEDED: {
     exit: 1,
-    sentence: 'Somebody else ordered something else meanwhile.',
-    remedy: 'See "e2d cluster show", and talk to whoever did.',
+    sentence: 'A newer request replaced this one.',
+    remedy: 'Run "e2d cluster show" to see who made it, and coordinate with them.',
   },
   E2D_SWITCHOVER_FAILED: {
     exit: 1,
-    sentence: 'The leader was told to hand over, and the member that was meant does not lead.',
-    remedy: 'Look at "e2d status", and run it again.',
+    sentence: 'The leadership transfer was requested, but the target did not become the leader.',
+    remedy: 'Check "e2d status", then run the command again.',
   },
   E2D_SWITCHOVER_REFUSED: {
     exit: 1,
-    sentence: 'Leadership stays where it is, for nobody could take over as things are.',
-    remedy: 'Do what the sentence says, and run it again.',
+    sentence: 'Leadership was not transferred, because no member can take over now.',
+    remedy: 'Fix the reported problem and run the command again.',
   },
 } satisfies Readonly<Record<string, CodeMeaning>>;

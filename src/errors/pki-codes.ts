@@ -4,22 +4,22 @@ import type { CodeMeaning } from './code-meaning.ts';
 export const pkiCodes = {
   E2D_PKI_AUTHORITY: {
     exit: 1,
-    sentence: 'The certificate authority cannot sign, or did not sign what it is to renew.',
-    remedy: 'Give what "e2d pki init" wrote: --ca-cert its certificate, --ca-key its private key.',
+    sentence: 'The CA cannot sign certificates, or did not issue the certificate to renew.',
+    remedy: 'Set --ca-cert and --ca-key to the files that "e2d pki init" created.',
   },
   E2D_PKI_EXISTS: {
     exit: 1,
-    sentence: 'Certificates or keys are where new ones were to be written.',
-    remedy: 'Name another place, or replace them with --force.',
+    sentence: 'A certificate or key already exists at the output path.',
+    remedy: 'Choose another path, or pass --force to overwrite.',
   },
   E2D_PKI_FILE: {
     exit: 1,
-    sentence: 'A file of a certificate or a key cannot be read or written.',
-    remedy: 'Name PEM files in folders that this user may read and write.',
+    sentence: 'A certificate or key file cannot be read or written.',
+    remedy: 'Use PEM files in directories that this user can read and write.',
   },
   E2D_PKI_NAME: {
     exit: 2,
-    sentence: 'A name cannot stand in a certificate, or one that must stand there is missing.',
-    remedy: 'Give IP addresses and DNS names without scheme and port, such as 10.0.0.5.',
+    sentence: 'A name for the certificate is invalid or missing.',
+    remedy: 'Use IP addresses and DNS names without a scheme or port, such as 10.0.0.5.',
   },
 } as const satisfies Readonly<Record<string, CodeMeaning>>;

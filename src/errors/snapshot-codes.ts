@@ -4,37 +4,39 @@ import type { CodeMeaning } from './code-meaning.ts';
 export const snapshotCodes: Readonly<Record<string, CodeMeaning>> = {
   E2D_SNAPSHOT_CORRUPT: {
     exit: 1,
-    sentence: 'The snapshot is not what was taken: cut short, or changed.',
-    remedy: 'Take another one: "e2d snapshot list" shows them.',
+    sentence: 'The snapshot is truncated or corrupt.',
+    remedy: 'Run "e2d snapshot list" and choose another snapshot.',
   },
   E2D_SNAPSHOT_EMPTY: {
     exit: 1,
-    sentence: 'The snapshot holds no database.',
-    remedy: 'Take another one: "e2d snapshot list" shows them.',
+    sentence: 'The snapshot contains no database.',
+    remedy: 'Run "e2d snapshot list" and choose another snapshot.',
   },
   E2D_SNAPSHOT_KEPT: {
     exit: 1,
-    sentence: 'A snapshot is the best of its lineage, or not e2d’s own, and so is not removed.',
-    remedy: 'Leave it, or give --force for one that e2d took.',
+    sentence:
+      'The snapshot was not deleted. It is the newest or the newest restore-tested one of its ' +
+      'lineage, or another tool created it.',
+    remedy: 'Keep it, or pass --force if e2d created it.',
   },
   E2D_SNAPSHOT_KEY: {
     exit: 1,
-    sentence: 'The snapshot is encrypted with a key that was not given, or the key cannot be used.',
-    remedy: 'Give the key of its cluster: --ca-key or --snapshot-encryption-key-file.',
+    sentence: "The snapshot's encryption key is missing or unusable.",
+    remedy: "Pass its cluster's key with --ca-key or --snapshot-encryption-key-file.",
   },
   E2D_SNAPSHOT_NEWER: {
     exit: 1,
-    sentence: 'The snapshot is of a newer etcd than the one that is here.',
-    remedy: 'Use an etcd that is as new as the one that the snapshot was taken of.',
+    sentence: 'The snapshot is from a newer etcd version than the one on this machine.',
+    remedy: "Use an etcd version at least as new as the snapshot's.",
   },
   E2D_SNAPSHOT_UNCONFIRMED: {
     exit: 1,
-    sentence: 'Only this node found that a newer snapshot cannot be restored.',
-    remedy: 'It is tried again by itself; "e2d restore ID" takes the older one all the same.',
+    sentence: 'A newer snapshot failed to restore, but only this node has seen the failure.',
+    remedy: 'e2d retries automatically. Run "e2d restore ID" to restore the older snapshot anyway.',
   },
   E2D_SNAPSHOT_UNKNOWN: {
     exit: 2,
-    sentence: 'The store holds no snapshot of that name, or more than one.',
-    remedy: '"e2d snapshot list" shows those that there are.',
+    sentence: 'The name matches no snapshot in the backup store, or more than one.',
+    remedy: 'Run "e2d snapshot list" to list the snapshots.',
   },
 };

@@ -4,43 +4,43 @@ import type { CodeMeaning } from './code-meaning.ts';
 export const storeCodes = {
   E2D_STORE_DENIED: {
     exit: 1,
-    sentence: 'The snapshot store denies access.',
-    remedy: 'Give e2d credentials, or ownership, that allow listing, reading and writing there.',
+    sentence: 'The backup store denied access.',
+    remedy: 'Give e2d credentials or file permissions to list, read and write there.',
   },
   E2D_STORE_EXISTS: {
     exit: 1,
-    sentence: 'An object is in the snapshot store already, and is not written over.',
-    remedy: 'Another e2d has written it; nothing needs to be done.',
+    sentence: 'The object already exists in the backup store, and was not overwritten.',
+    remedy: 'No action is needed. Another e2d wrote it.',
   },
   E2D_STORE_FAILED: {
     exit: 1,
-    sentence: 'The snapshot store failed.',
-    remedy: 'Look at the service or the disk of the store; e2d goes on trying.',
+    sentence: 'A request to the backup store failed.',
+    remedy: 'Check the storage service or disk. e2d keeps retrying.',
   },
   E2D_STORE_FULL: {
     exit: 1,
-    sentence: 'The snapshot store has no space left.',
-    remedy: 'Make space, or let fewer snapshots be kept.',
+    sentence: 'The backup store is full.',
+    remedy: 'Free space, or keep fewer snapshots.',
   },
   E2D_STORE_LOCKED: {
     exit: 1,
-    sentence: 'The service keeps an object until its lock ends.',
-    remedy: 'Nothing needs to be done: it is removed later.',
+    sentence: 'An object lock prevents deleting the object.',
+    remedy: 'No action is needed. It is deleted after the lock expires.',
   },
   E2D_STORE_MISSING: {
     exit: 1,
-    sentence: 'The bucket, folder or object is not there.',
-    remedy: 'Correct --snapshot-backup-url, or make what it names.',
+    sentence: 'The bucket, directory or object does not exist.',
+    remedy: 'Correct --snapshot-backup-url, or create the bucket or directory.',
   },
   E2D_STORE_STRANGE: {
     exit: 1,
-    sentence:
-      'What is seen in the place of the snapshot store is not the store that was used there.',
-    remedy: 'Mount its disk or share, or say that it is gone, as the message tells.',
+    sentence: "The backup store's location does not contain the store that was there before.",
+    remedy:
+      'Mount its disk or share. If the store is permanently lost, follow the steps in the message.',
   },
   E2D_STORE_UNREACHABLE: {
     exit: 1,
-    sentence: 'The snapshot store does not answer.',
-    remedy: 'Check the address and the network; e2d goes on trying.',
+    sentence: 'The backup store is unreachable.',
+    remedy: 'Check the address and the network. e2d keeps retrying.',
   },
 } satisfies Record<string, CodeMeaning>;

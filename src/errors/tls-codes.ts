@@ -5,21 +5,21 @@ export const tlsCodes = {
   E2D_TLS_FILE: {
     exit: 1,
     sentence: 'A TLS file cannot be used.',
-    remedy: 'Name a PEM file that the user e2d runs as may read.',
+    remedy: 'Use a PEM file that the user that runs e2d can read.',
   },
   E2D_TLS_MIGRATION: {
     exit: 1,
-    sentence: 'This step of the migration to TLS would cut a member off from the others.',
-    remedy: 'Take the steps in their order, each on every node before the next one.',
+    sentence: 'This step of the TLS migration would disconnect a member from its peers.',
+    remedy: 'Follow the steps in order, and finish each on every node before the next.',
   },
   E2D_TLS_OUT_OF_DATE: {
     exit: 1,
-    sentence: 'Certificates have run out or are not valid yet; all of them are listed.',
-    remedy: 'Renew them with e2d pki renew, or set the clock; then start e2d again.',
+    sentence: 'One or more certificates have expired or are not valid yet.',
+    remedy: 'Run "e2d pki renew" or correct the clock, then start e2d again.',
   },
   E2D_TLS_REFUSED: {
     exit: 1,
-    sentence: 'Certificates, keys or authorities do not fit together; all that is wrong is listed.',
-    remedy: 'Do what stands behind the list; docs/tls.md tells which certificate must be how.',
+    sentence: 'The certificates, keys and CAs do not match.',
+    remedy: 'Fix the listed problems. See docs/tls.md for the requirements.',
   },
 } satisfies Readonly<Record<string, CodeMeaning>>;

@@ -5,7 +5,7 @@ import { E2dError, textOf } from './e2d-error.ts';
 export function unusableTlsFile(path: string, why: string, cause: unknown): E2dError {
   return new E2dError(`The TLS file ${path} cannot be used: ${why}.`, {
     code: 'E2D_TLS_FILE',
-    remedy: 'Name a PEM file that this user may read.',
+    remedy: 'Use a PEM file that this user can read.',
     cause,
   });
 }

@@ -3,22 +3,22 @@ import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
 import { nodeSelectionFlags, ownEtcd, pick, store, tls } from '../common-flags.ts';
 
-const unitName = matching(/^[A-Za-z0-9][A-Za-z0-9:_.@-]{0,200}$/, 'the name of a unit', 'NAME');
+const unitName = matching(/^[A-Za-z0-9][A-Za-z0-9:_.@-]{0,200}$/, 'a systemd unit name', 'NAME');
 const asked = {
-  'dry-run': option(toggle, { group: 'Output', help: 'show what would be, and do nothing' }),
-  yes: option(toggle, { group: 'Output', help: 'do not ask' }),
+  'dry-run': option(toggle, { group: 'Output', help: 'show the plan and change nothing' }),
+  yes: option(toggle, { group: 'Output', help: 'skip the confirmation' }),
 };
 
 /** Commands to migrate to e2d from another etcd manager, and away from e2d. */
 export const adoptCommands: readonly Command[] = [
   {
     words: ['adopt'],
-    summary: 'take over the etcd that runs on this machine from whoever manages it',
+    summary: "take over this machine's running etcd from its current manager",
     flags: {
       ...asked,
       manifest: option(file, {
         group: 'Node',
-        help: 'the static pod by which the kubelet starts it, where e2d does not find that itself',
+        help: 'static pod manifest of etcd, if e2d does not detect it',
       }),
       ...nodeSelectionFlags,
       ...pick('name', 'host', 'client-addr', 'gossip-addr', 'gossip-label', 'bootstrap-addrs'),
@@ -27,35 +27,35 @@ export const adoptCommands: readonly Command[] = [
       ...store,
     },
     examples: [
-      { does: 'What is here, and what would be done', line: 'e2d adopt --dry-run' },
-      { does: 'One machine after the other', line: 'e2d adopt' },
+      { does: 'Show the detected etcd and the plan', line: 'e2d adopt --dry-run' },
+      { does: 'Adopt etcd; run this on one machine at a time', line: 'e2d adopt' },
     ],
     load: () => import('./adopt.ts'),
   },
   {
     words: ['release'],
-    summary: 'end e2d on this machine for good, and leave its etcd running',
+    summary: 'stop e2d on this machine permanently and leave etcd running',
     flags: {
       ...asked,
       unit: option(unitName, {
         group: 'Node',
-        help: 'unit of systemd to write, which runs etcd from then on',
+        help: 'systemd unit to create for etcd',
         default: 'etcd',
       }),
       manifest: option(file, {
         group: 'Node',
-        help: 'static pod to put back, which "e2d adopt" has taken from the kubelet',
+        help: 'static pod manifest to put back, which "e2d adopt" took from the kubelet',
       }),
       'remove-keys': option(toggle, {
         group: 'Cluster',
-        help: 'remove what e2d has written into etcd; for the last node of the cluster',
+        help: "delete e2d's own keys from etcd; use this on the last node",
       }),
       ...nodeSelectionFlags,
       ...ownEtcd,
     },
     examples: [
-      { does: 'One machine after the other', line: 'e2d release' },
-      { does: 'The last one', line: 'e2d release --remove-keys' },
+      { does: 'Release etcd; run this on one machine at a time', line: 'e2d release' },
+      { does: 'On the last machine', line: 'e2d release --remove-keys' },
     ],
     load: () => import('../release/release.ts'),
   },

@@ -27,15 +27,17 @@ export type NodeAddress = string | RemoteNode;
 export const remoteFlags = {
   endpoint: option(address, {
     group: 'TLS',
-    help: 'ask the node of another machine, at its --control-addr',
+    help:
+      'admin API address (--control-addr) of a node on another machine; requires --ca-cert, ' +
+      '--client-cert and --client-key',
   }),
   'ca-cert': option(file, {
     group: 'TLS',
-    help: 'for the admin API: certificate (PEM) of the authority that signed what the node shows',
+    help: 'CA certificate (PEM) to verify the node',
   }),
   'client-cert': option(file, {
     group: 'TLS',
-    help: 'for the admin API: certificate to show, of O e2d:viewers or e2d:operators',
+    help: 'client certificate (PEM) with the organization e2d:viewers or e2d:operators',
   }),
   'client-key': option(file, { group: 'TLS', help: 'private key of --client-cert' }),
 };
@@ -49,7 +51,7 @@ export async function nodeAddressOf(
   const endpoint = ownFlag('endpoint', invocation) as ReturnType<typeof address.parse>;
   if (endpoint === undefined) return resolvePaths(values, environment).stateDir;
   const problems: string[] = [];
-  if (endpoint.host === null) problems.push('--endpoint needs the host of the node.');
+  if (endpoint.host === null) problems.push('--endpoint must include a host.');
   const needed = ['ca-cert', 'client-cert', 'client-key'] as const;
   const missing = needed.filter((name) => values[name] === undefined);
   if (missing.length > 0) {

@@ -18,7 +18,7 @@ const lengthKind: Kind<number> = {
 
 /** Parses `heartbeat-interval=300 quota-backend-bytes=`. An empty value unsets the flag. */
 const sharedFlags: Kind<Readonly<Record<string, string>>> = {
-  allowed: 'flags of etcd without dashes, such as "heartbeat-interval=300"',
+  allowed: 'etcd flags without dashes, such as "heartbeat-interval=300"',
   placeholder: 'FLAG=VALUE',
   parse: (given) => {
     const pairs = given.split(/\s+/).map((word) => /^(?:--)?([a-z][a-z0-9-]*)=(.*)$/.exec(word));
@@ -34,22 +34,25 @@ const reasonKind = matching(/^\P{Cc}{1,200}$/u, 'one line of at most 200 charact
 const asked = {
   'dry-run': option(toggle, {
     group: 'Output',
-    help: 'show the steps and run the preflight checks only',
+    help: 'run the preflight checks, show the steps and change nothing',
   }),
-  wait: option(toggle, { group: 'Output', help: 'show each step, until all is as ordered' }),
-  yes: option(toggle, { group: 'Output', help: 'do not ask' }),
+  wait: option(toggle, {
+    group: 'Output',
+    help: 'show progress and wait until the change is complete',
+  }),
+  yes: option(toggle, { group: 'Output', help: 'skip the confirmation' }),
 };
 
 /** The `e2d cluster` subcommands, in the order that help lists them. */
 export const clusterCommands: readonly Command[] = [
   {
     words: ['cluster', 'show'],
-    summary: 'show how many members the cluster has and is to have, and who ordered that',
+    summary: 'show the current and desired state of the cluster, and who requested it',
     flags: { json, ...clusterFlags },
     examples: [
-      { does: 'On any node', line: 'e2d cluster show' },
+      { does: 'Run on any node', line: 'e2d cluster show' },
       {
-        does: 'From elsewhere, through a node that runs with --control-addr',
+        does: 'Query a remote node that runs with --control-addr',
         line: 'e2d cluster show --endpoint 10.0.0.5 --ca-cert ca.crt --client-cert me.crt --client-key me.key',
       },
     ],
@@ -57,32 +60,36 @@ export const clusterCommands: readonly Command[] = [
   },
   {
     words: ['cluster', 'set'],
-    summary: 'change the number of members, or the flags or version of every member’s etcd',
+    summary: 'change the cluster size, the etcd flags or the etcd version',
     flags: {
       size: option(integerOf(1, 3, 5, 7), {
         group: 'Cluster',
-        help: 'how many members the cluster is to have',
+        help: 'desired number of members: 1, 3, 5 or 7',
       }),
       etcd: option(sharedFlags, {
         group: 'Cluster',
-        help: 'flags of etcd for every member, which restart one by one; FLAG= takes one back',
+        help:
+          'set an etcd flag on all members, with a rolling restart; FLAG= unsets it; can be ' +
+          'repeated',
       }),
       'etcd-version': option(etcdVersion, {
         group: 'Cluster',
-        help: 'the version of etcd for every member, which get it one by one',
+        help: 'desired etcd version; members change one at a time',
       }),
       lineage: option(text, {
         group: 'Cluster',
-        help: 'with --yes, for a version that etcd has no way to: the lineage whose history you give up',
+        help:
+          'lineage whose history to discard; required with --yes if etcd cannot change to the ' +
+          'version in place',
       }),
       ...asked,
       ...clusterFlags,
     },
     examples: [
-      { does: 'What would happen', line: 'e2d cluster set --size 5 --dry-run' },
-      { does: 'Grow, and wait for it', line: 'e2d cluster set --size 5 --yes --wait' },
+      { does: 'Preview a resize', line: 'e2d cluster set --size 5 --dry-run' },
+      { does: 'Grow to five members and wait', line: 'e2d cluster set --size 5 --yes --wait' },
       {
-        does: 'Members that are far from one another',
+        does: 'Tune etcd for a high-latency network',
         line: 'e2d cluster set --etcd heartbeat-interval=300 --etcd election-timeout=3000',
       },
     ],
@@ -90,32 +97,35 @@ export const clusterCommands: readonly Command[] = [
   },
   {
     words: ['cluster', 'edit'],
-    summary: 'the same in your editor: size and flags as one document',
+    summary: 'edit the cluster spec (size and etcd flags) in your editor',
     flags: { ...asked, ...clusterFlags },
-    examples: [{ does: 'In the editor of $EDITOR', line: 'e2d cluster edit' }],
+    examples: [{ does: 'Open the cluster spec in $EDITOR', line: 'e2d cluster edit' }],
     load: () => import('./edit.ts'),
   },
   {
     words: ['cluster', 'history'],
-    summary: 'list who ordered what, and what came of it',
+    summary: 'list past change requests, with their authors and results',
     flags: { json, ...clusterFlags },
-    examples: [{ does: 'The latest first', line: 'e2d cluster history' }],
+    examples: [{ does: 'List the requests, newest first', line: 'e2d cluster history' }],
     load: () => import('./history.ts'),
   },
   {
     words: ['cluster', 'pause'],
-    summary: 'have e2d change nothing in the cluster while people work on etcd by hand',
+    summary: 'start a maintenance pause, during which e2d does not change the cluster',
     flags: {
       for: option(lengthKind, {
         group: 'Cluster',
-        help: 'how long it lasts unless "e2d cluster resume" ends it; at most 1d',
+        help: 'length of the pause, at most 1d; "e2d cluster resume" ends it early',
       }),
-      why: option(reasonKind, { group: 'Cluster', help: 'what for: every node shows it' }),
+      why: option(reasonKind, {
+        group: 'Cluster',
+        help: 'reason for the pause, shown on every node',
+      }),
       ...clusterFlags,
     },
     examples: [
       {
-        does: 'On any node, before the work; another one takes its place',
+        does: 'Pause for two hours; this replaces any current pause',
         line: 'e2d cluster pause --for 2h --why "moving racks"',
       },
     ],
@@ -123,9 +133,9 @@ export const clusterCommands: readonly Command[] = [
   },
   {
     words: ['cluster', 'resume'],
-    summary: 'end the pause of the cluster: e2d tends it again',
+    summary: 'end the maintenance pause',
     flags: { ...clusterFlags },
-    examples: [{ does: 'On any node, after the work', line: 'e2d cluster resume' }],
+    examples: [{ does: 'Run on any node after the maintenance', line: 'e2d cluster resume' }],
     load: () => import('./resume.ts'),
   },
 ];

@@ -6,20 +6,20 @@ import { clusterFlags } from './cluster-flags.ts';
 
 export const defragCommand: Command = {
   words: ['defrag'],
-  summary: 'give what is free in the databases back to the disks, one member after the other',
+  summary: 'defragment the members one at a time to reclaim disk space',
   flags: {
     'dry-run': option(toggle, {
       group: 'Output',
-      help: 'run the checks, and show how much each member frees and how long it stalls',
+      help: 'run the checks, and estimate the space freed and the stall for each member',
     }),
-    yes: option(toggle, { group: 'Output', help: 'do not ask' }),
+    yes: option(toggle, { group: 'Output', help: 'skip the confirmation' }),
     json,
     ...clusterFlags,
   },
   examples: [
-    { does: 'What there is to gain, and what it costs', line: 'e2d defrag --dry-run' },
-    { does: 'Every member that has much free, the leader last', line: 'e2d defrag' },
-    { does: 'One member, whatever is free', line: 'e2d defrag n2' },
+    { does: 'Estimate the space freed and the stall', line: 'e2d defrag --dry-run' },
+    { does: 'Defragment all fragmented members, the leader last', line: 'e2d defrag' },
+    { does: 'Defragment one member, however little it frees', line: 'e2d defrag n2' },
   ],
   argument: { name: 'NAME', many: true, optional: true },
   load: () => import('./defrag.ts'),

@@ -5,20 +5,26 @@ import { clusterFlags } from './cluster-flags.ts';
 
 export const restartCommand: Command = {
   words: ['restart'],
-  summary: 'restart etcd on one member, or on all of them, one after the other',
+  summary: 'restart etcd on one member, or on all members one at a time',
   flags: {
-    all: option(toggle, { group: 'Cluster', help: 'all members, the leader last' }),
+    all: option(toggle, { group: 'Cluster', help: 'restart all members, the leader last' }),
     'dry-run': option(toggle, {
       group: 'Output',
-      help: 'run the preflight checks, and change nothing',
+      help: 'run the preflight checks and change nothing',
     }),
-    yes: option(toggle, { group: 'Output', help: 'do not ask, though nothing can be written' }),
-    wait: option(toggle, { group: 'Output', help: 'show each one, until all are done' }),
+    yes: option(toggle, {
+      group: 'Output',
+      help: 'skip the confirmation, even if the restart interrupts writes',
+    }),
+    wait: option(toggle, {
+      group: 'Output',
+      help: 'show progress and wait until all restarts are complete',
+    }),
     ...clusterFlags,
   },
   examples: [
-    { does: 'The etcd of this machine', line: 'e2d restart --wait' },
-    { does: 'Every etcd of the cluster', line: 'e2d restart --all --wait' },
+    { does: 'Restart the local etcd', line: 'e2d restart --wait' },
+    { does: 'Do a rolling restart of the cluster', line: 'e2d restart --all --wait' },
   ],
   argument: { name: 'NAME', optional: true },
   load: () => import('./restart.ts'),

@@ -6,26 +6,26 @@ import { clusterFlags } from './cluster-flags.ts';
 
 export const switchoverCommand: Command = {
   words: ['switchover'],
-  summary: 'hand the leadership of etcd to another member, before work on the leader’s machine',
+  summary: 'transfer etcd leadership to another member',
   flags: {
     to: option(
       { ...text, placeholder: 'NAME' },
       {
         group: 'Cluster',
-        help: 'the member that is to lead',
-        defaultNote: 'the healthy voter whose log is furthest',
+        help: 'member to make the leader',
+        defaultNote: 'the most up-to-date healthy voter',
       },
     ),
     'dry-run': option(toggle, {
       group: 'Output',
-      help: 'tell who leads and who would, and do nothing',
+      help: 'show the current and the proposed leader, and change nothing',
     }),
     json,
     ...clusterFlags,
   },
   examples: [
-    { does: 'Away from the machine that leads now', line: 'e2d switchover' },
-    { does: 'To a certain member', line: 'e2d switchover --to n2' },
+    { does: 'Move leadership away before maintenance on the leader', line: 'e2d switchover' },
+    { does: 'Make n2 the leader', line: 'e2d switchover --to n2' },
   ],
   load: () => import('./switchover.ts'),
 };

@@ -49,7 +49,8 @@ export async function run(invocation: Invocation): Promise<number> {
       ...search,
       onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
     });
-    for (const folder of clearLeftovers()) terminal.err(`Cleared away ${folder}.\n`);
+    for (const folder of clearLeftovers())
+      terminal.err(`Removed the leftover directory ${folder}.\n`);
     const start = starter(dir, { size, keep });
     if (screen !== null) {
       const isThere = await play({ start, signal, ...screen });
@@ -66,14 +67,14 @@ export async function run(invocation: Invocation): Promise<number> {
 function list(out: (text: string) => void): number {
   const width = Math.max(...stories.map(({ name }) => name.length));
   for (const { name, summary } of stories) out(`${name.padEnd(width)}  ${summary}\n`);
-  out(`${'all'.padEnd(width)}  All of them, one after the other.\n`);
+  out(`${'all'.padEnd(width)}  Run all scripts in order.\n`);
   return 0;
 }
 
 function tooSmall(size: number): E2dError {
-  return new E2dError(`A story takes at least ${minStoryNodes} nodes, not ${size}.`, {
+  return new E2dError(`--script needs at least ${minStoryNodes} nodes, but --nodes is ${size}.`, {
     code: 'E2D_BAD_CONFIG',
-    remedy: 'Leave --nodes out, or give 3 or 5.',
+    remedy: 'Omit --nodes, or set it to 3 or 5.',
   });
 }
 
@@ -90,13 +91,13 @@ async function tell(script: ScriptName, { start, signal, out }: Telling): Promis
   try {
     for (const story of stories.filter(({ name }) => script === 'all' || script === name)) {
       if (story.needsCuts && obstacle !== null) {
-        print(`Story ${story.name} cannot be told here. ${obstacle}`);
+        print(`Cannot run the script ${story.name} on this machine. ${obstacle}`);
         if (script !== 'all') failed += 1;
       } else if (!(await runStory(story, { start, print, signal }))) failed += 1;
     }
   } catch (error) {
     if (!signal.aborted) throw error;
-    throw new E2dError(`The story was ended by ${String(signal.reason)} before its end.`, {
+    throw new E2dError(`The script was interrupted by ${String(signal.reason)}.`, {
       code: 'E2D_INTERRUPTED',
       cause: error,
     });
@@ -116,22 +117,25 @@ function requireTerminal() {
       colour: (process.env['NO_COLOR'] ?? '') === '',
     };
   }
-  throw new E2dError('The playground draws on a terminal and reads keys, and here is none.', {
+  throw new E2dError('The interactive playground needs a terminal.', {
     code: 'E2D_NO_TERMINAL',
-    remedy: 'Run it in a terminal, or have a story told: "e2d playground --script kill-leader".',
+    remedy: 'Run it in a terminal, or run a script: "e2d playground --script kill-leader".',
   });
 }
 
 function keepsNothing(): E2dError {
-  return new E2dError('A story has a cluster of its own, which is thrown away.', {
-    code: 'E2D_BAD_CONFIG',
-    remedy: 'Leave --keep or --script out.',
-  });
+  return new E2dError(
+    '--keep cannot be used with --script, because a script uses a temporary cluster.',
+    {
+      code: 'E2D_BAD_CONFIG',
+      remedy: 'Omit --keep or --script.',
+    },
+  );
 }
 
 function starter(etcdBinDir: string, cluster: Pick<PlaygroundOptions, 'size' | 'keep'>): Start {
   const main = process.argv[1];
-  if (main === undefined) throw new Error('this program does not know its own path');
+  if (main === undefined) throw new Error('cannot determine the path of the e2d binary');
   return (onFeed) =>
     Playground.start({
       ...cluster,
@@ -153,7 +157,7 @@ function plainEnvironment(): NodeJS.ProcessEnv {
 async function askStatus(stateDir: string, timeoutMs: number): Promise<StatusReport> {
   const report = await askNode(controlSocketOf(stateDir), { method: 'status' }, { timeoutMs });
   if (isStatusReport(report)) return report;
-  throw new E2dError(`The e2d of ${stateDir} reports in a form that this e2d does not know.`, {
+  throw new E2dError(`The e2d at ${stateDir} returned its status in an unknown format.`, {
     code: 'E2D_CONTROL_MISMATCH',
   });
 }

@@ -50,7 +50,7 @@ export async function run(invocation: Invocation): Promise<number> {
       stop: stop.orderly,
       onMissing: async (sentence) => {
         log ??= await openLog(await earlyLogging(flags, environment), complete);
-        log.warn(`Waiting for what the configuration names: ${sentence}`);
+        log.warn(`Waiting to start: ${sentence}`);
         const ways = await loadLocalAccessConfig(flags, environment).catch(() => null);
         // In observe mode, e2d must not create a data directory.
         if (ways === null || ways.observes) return;
@@ -148,7 +148,7 @@ async function earlyLogging(flags: CommandLine, environment: HostEnvironment): P
 function forceExitAfterLinger(log: Log | null): void {
   const timer = setTimeout(() => {
     const left = process.getActiveResourcesInfo();
-    log?.error({ left }, 'Something did not end with the node.');
+    log?.error({ left }, 'The node stopped, but some resources are still open. Forcing exit.');
     // `process.exit` waits for I/O threads, and one blocked on a hung mount may never return.
     if (left.some((name) => /^F(SReq|ileHandle)/i.test(name))) process.kill(process.pid, 'SIGKILL');
     process.exit();

@@ -57,7 +57,10 @@ function sentenceOf({
   outcome,
 }: ScenarioResult): string {
   const end = outcomeTexts[outcome];
-  return `Seed ${seed} holds: ${size} nodes, ${steps} steps, ${acknowledged} writes acknowledged; ${end} (trace ${traceHash}).`;
+  return (
+    `Seed ${seed} passed: ${size} nodes, ${steps} steps, ${acknowledged} writes acknowledged; ` +
+    `${end} (trace ${traceHash}).`
+  );
 }
 
 async function shrinkAndReport(failed: ScenarioResult, terminal: Terminal): Promise<void> {
@@ -68,10 +71,10 @@ async function shrinkAndReport(failed: ScenarioResult, terminal: Terminal): Prom
   });
   if (terminal.errIsTerminal) terminal.err('\r\u001b[K');
   const lines = [
-    `After ${runs} runs ${scenario.faults.length} faults are left that break the same rule:`,
+    `Reduced to ${scenario.faults.length} faults that violate the same rule, in ${runs} runs:`,
     ...faultLines(scenario.faults),
     ...failureLines(result).slice(1, -1),
-    'As an entry of test/simulation/corpus.json:',
+    'Entry for test/simulation/corpus.json:',
     JSON.stringify(scenario),
   ];
   terminal.out(`${lines.join('\n')}\n`);

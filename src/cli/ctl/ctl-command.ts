@@ -8,24 +8,29 @@ const { 'snapshot-backup-url': _, ...keysToStore } = store;
 /** A replacement for etcd-manager-ctl, with the same commands and flags. */
 export const ctlCommand: Command = {
   words: ['ctl'],
-  summary: 'what etcd-manager-ctl does: orders that lie in the store, for --control-store',
+  summary: 'manage a cluster with --control-store, as etcd-manager-ctl does',
   flags: {
-    'backup-store': option(matching(/^\P{Cc}+$/u, 'the URL or folder of a store', 'URL'), {
-      group: 'Snapshots',
-      help: 'the store',
-      defaultNote: 'that of the node, else /backups',
-    }),
+    'backup-store': option(
+      matching(/^\P{Cc}+$/u, 'the URL or directory of a backup store', 'URL'),
+      {
+        group: 'Snapshots',
+        help: 'URL or directory of the backup store',
+        defaultNote: "the node's backup store, or else /backups",
+      },
+    ),
     'member-count': option(integer(1, 99), {
       group: 'Cluster',
-      help: 'for configure-cluster: how many members the cluster is to have',
+      help: 'with configure-cluster: desired number of members',
     }),
     'etcd-version': option(matching(/^\d+\.\d+\.\d+$/, 'a version such as 3.6.14', 'VERSION'), {
       group: 'Cluster',
-      help: 'for configure-cluster: the version of etcd that it is to run',
+      help: 'with configure-cluster: desired etcd version',
     }),
-    lineage: option(matching(/^\S+$/, 'the name of a lineage', 'LINEAGE'), {
+    lineage: option(matching(/^\S+$/, 'a lineage name', 'LINEAGE'), {
       group: 'Cluster',
-      help: 'for restore-backup: the lineage whose later writes you give up, where one is alive',
+      help:
+        'with restore-backup: lineage whose later writes to discard, if the cluster is still ' +
+        'running',
     }),
     ...keysToStore,
     ...nodeSelectionFlags,
@@ -45,13 +50,13 @@ export const ctlCommand: Command = {
   },
   examples: [
     {
-      does: 'What the store says that the cluster is to be',
+      does: 'Show the cluster spec in the backup store',
       line: 'e2d ctl -backup-store=s3://b/etcd get',
     },
-    { does: 'Other sizes and versions', line: 'e2d ctl -member-count=3 configure-cluster' },
-    { does: 'A restore', line: 'e2d ctl restore-backup 2019-05-07T18:28:01Z-000977' },
+    { does: 'Change the cluster size', line: 'e2d ctl -member-count=3 configure-cluster' },
+    { does: 'Request a restore', line: 'e2d ctl restore-backup 2019-05-07T18:28:01Z-000977' },
     {
-      does: 'The same by the name that scripts call',
+      does: 'Install e2d under the name that existing scripts use',
       line: 'ln -s "$(command -v e2d)" /usr/local/bin/etcd-manager-ctl',
     },
   ],

@@ -6,21 +6,24 @@ import { json, nodeSelectionFlags, ownEtcd } from '../common-flags.ts';
 
 const reach = { ...ownEtcd, ...nodeSelectionFlags, ...remoteFlags };
 const oneTable: Argument = { name: 'NAMESPACE TABLE', count: 2 };
-const column = matching(/^[A-Za-z][\w-]*$/, 'the name of a column', 'COLUMN');
+const column = matching(/^[A-Za-z][\w-]*$/, 'a column name', 'COLUMN');
 
 const which = {
   where: option(
     matching(/^[A-Za-z][\w-]*(=|<=?|>=?)/, 'COLUMN=VALUE, or with <, <=, > or >=', 'COLUMN=VALUE'),
-    { group: 'Output', help: 'only rows with that value; may be repeated, and all must hold' },
+    {
+      group: 'Output',
+      help: 'filter rows by a column value; can be repeated, and all filters must match',
+    },
   ),
   'order-by': option(column, {
     group: 'Output',
     help: 'sort by this column',
-    defaultNote: 'as the index has them',
+    defaultNote: 'index order',
   }),
   direction: option(choice('ascending', 'descending'), {
     group: 'Output',
-    help: 'which way to sort',
+    help: 'sort direction',
     default: 'ascending',
   }),
 };
@@ -29,23 +32,23 @@ const which = {
 export const dbCommands: readonly Command[] = [
   {
     words: ['db', 'tables'],
-    summary: 'list the tables that applications keep in etcd with e2db',
+    summary: 'list the e2db tables in etcd',
     flags: { ...reach, json },
     argument: { name: 'NAMESPACE', optional: true },
     examples: [
-      { does: 'Of all applications', line: 'e2d db tables' },
-      { does: 'Of one, for a program', line: 'e2d db tables shop --json' },
+      { does: 'List the tables of all namespaces', line: 'e2d db tables' },
+      { does: 'List one namespace as JSON', line: 'e2d db tables shop --json' },
     ],
     load: () => import('./tables.ts'),
   },
   {
     words: ['db', 'rows'],
-    summary: 'show rows of a table; encrypted values are shown as such',
+    summary: 'show the rows of a table, without decrypting encrypted values',
     flags: {
       ...which,
       limit: option(integer(1, 1_000_000), {
         group: 'Output',
-        help: 'how many rows to show',
+        help: 'maximum number of rows to show',
         default: '20',
       }),
       ...reach,
@@ -53,9 +56,9 @@ export const dbCommands: readonly Command[] = [
     },
     argument: oneTable,
     examples: [
-      { does: 'The first twenty', line: 'e2d db rows shop people' },
+      { does: 'Show the first 20 rows', line: 'e2d db rows shop people' },
       {
-        does: 'The oldest of a team',
+        does: 'Show the oldest member of a team',
         line: 'e2d db rows shop people --where team=core --order-by age --direction descending --limit 1',
       },
     ],
@@ -63,20 +66,25 @@ export const dbCommands: readonly Command[] = [
   },
   {
     words: ['db', 'explain'],
-    summary: 'say which index of a table such a query reads, and what it does without one',
+    summary: 'show the query plan: which index a query uses, if any',
     flags: { ...which, ...reach },
     argument: oneTable,
     examples: [
-      { does: 'Is there an index?', line: 'e2d db explain shop people --where team=core' },
+      {
+        does: 'Check whether a query uses an index',
+        line: 'e2d db explain shop people --where team=core',
+      },
     ],
     load: () => import('./explain.ts'),
   },
   {
     words: ['db', 'export'],
-    summary: 'write all rows of a table, one line of JSON for each',
+    summary: 'export the rows of a table as JSON Lines',
     flags: { ...which, ...reach },
     argument: oneTable,
-    examples: [{ does: 'Into a file', line: 'e2d db export shop people > people.jsonl' }],
+    examples: [
+      { does: 'Export a table to a file', line: 'e2d db export shop people > people.jsonl' },
+    ],
     load: () => import('./export.ts'),
   },
 ];

@@ -7,16 +7,16 @@ import { nodeSelectionFlags, ownEtcd, store } from '../common-flags.ts';
 export const etcdBackupCommands: readonly Command[] = [
   {
     words: ['etcd', 'local-backup'],
-    summary: 'save a backup into a folder of this machine, and remove the oldest',
+    summary: 'save a backup to a local directory and delete the oldest ones',
     flags: {
       dir: option(directory, {
         group: 'Snapshots',
-        help: 'the folder, which is made where it is missing',
+        help: 'backup directory; created if missing',
         default: '/var/cke/etcd-backups',
       }),
       'max-backups': option(integer(1, 1_000_000), {
         group: 'Snapshots',
-        help: 'how many to keep',
+        help: 'number of backups to keep',
         default: '10',
       }),
       ...ownEtcd,
@@ -24,7 +24,7 @@ export const etcdBackupCommands: readonly Command[] = [
     },
     examples: [
       {
-        does: 'From a timer of systemd or cron',
+        does: 'Run from cron or a systemd timer',
         line: 'e2d etcd local-backup --dir /var/backups/etcd --max-backups 14',
       },
     ],
@@ -33,13 +33,13 @@ export const etcdBackupCommands: readonly Command[] = [
   },
   {
     words: ['etcd', 'backup'],
-    summary: 'list the snapshots of the store as CKE does, or get one into this directory',
+    summary: 'list or download the snapshots in the backup store, as CKE does',
     flags: { ...store, ...nodeSelectionFlags },
     argument: { name: 'list|get NAME', many: true, offers: ['list', 'get'] },
     examples: [
-      { does: 'Their names, as JSON', line: 'e2d etcd backup list' },
+      { does: 'List the snapshot names as JSON', line: 'e2d etcd backup list' },
       {
-        does: 'One as a database, zipped by gzip',
+        does: 'Download a gzip-compressed database to the current directory',
         line: 'e2d etcd backup get snapshot-20261121_100000.db.gz',
       },
     ],

@@ -4,11 +4,11 @@ import { json } from '../common-flags.ts';
 
 export const checkCommand: Command = {
   words: ['etcd', 'check'],
-  summary: 'say what is known against the etcd that runs, and compare the members’ data',
+  summary: "check the etcd version for known issues, and the members' data for consistency",
   flags: { json, ...clusterFlags },
   examples: [
-    { does: 'Exits with 1 where something is wrong', line: 'e2d etcd check' },
-    { does: 'For a program, with all sources', line: 'e2d etcd check --json' },
+    { does: 'Exit with 1 if there is a problem', line: 'e2d etcd check' },
+    { does: 'Print JSON, including all sources', line: 'e2d etcd check --json' },
   ],
   load: () => import('./check.ts'),
 };

@@ -16,7 +16,7 @@ const lifeKind: Kind<number> = {
 
 const output = option(choice('json', 'file'), {
   group: 'Output',
-  help: 'JSON on standard output, or three files in this directory',
+  help: 'print JSON, or write three files to the current directory',
   default: 'json',
 });
 const user: Argument = { name: 'USER', count: 1 };
@@ -25,11 +25,13 @@ const user: Argument = { name: 'USER', count: 1 };
 export const etcdUserCommands: readonly Command[] = [
   {
     words: ['etcd', 'auth'],
-    summary: 'have etcd answer its users only, or anybody again, or tell which it does',
+    summary: 'enable, disable or show etcd authentication',
     flags: {
       'e2d-user': option(text, {
         group: 'TLS',
-        help: 'a further CN that an e2d of this cluster shows to etcd; may be repeated',
+        help:
+          'additional certificate CN that an e2d of this cluster uses with etcd; can be ' +
+          'repeated',
       }),
       ...etcdAsE2d,
       json,
@@ -37,22 +39,22 @@ export const etcdUserCommands: readonly Command[] = [
     argument: { name: 'ACTION', choices: ['enable', 'disable', 'status'] },
     examples: [
       {
-        does: 'From now on only users that a certificate makes one',
+        does: 'Allow only etcd users, identified by their certificates',
         line: 'e2d etcd auth enable',
       },
-      { does: 'Who is known?', line: 'e2d etcd auth status' },
+      { does: 'Show the authentication status and the users', line: 'e2d etcd auth status' },
     ],
     singleDash: true,
     load: () => import('./auth.ts'),
   },
   {
     words: ['etcd', 'user-add'],
-    summary: 'add a user of etcd who may read and write the keys of one prefix',
+    summary: 'add an etcd user with read and write access to one key prefix',
     flags: etcdAsE2d,
     argument: { name: 'USER PREFIX', count: 2 },
     examples: [
       {
-        does: 'One for the keys below /shop/',
+        does: 'Add a user for the keys under /shop/',
         line: 'e2d etcd user-add shop /shop/',
       },
     ],
@@ -61,11 +63,11 @@ export const etcdUserCommands: readonly Command[] = [
   },
   {
     words: ['etcd', 'issue'],
-    summary: 'issue the certificate that makes whoever shows it a user of etcd',
+    summary: 'issue a client certificate for an etcd user',
     flags: {
       ttl: option(lifeKind, {
         group: 'TLS',
-        help: 'how long it is valid; never longer than the authority',
+        help: "certificate lifetime, capped at the CA's expiry",
         default: '87600h',
       }),
       output,
@@ -74,7 +76,7 @@ export const etcdUserCommands: readonly Command[] = [
     argument: user,
     examples: [
       {
-        does: 'For a day, as files',
+        does: 'Write a certificate that is valid for one day',
         line: 'e2d etcd issue --ttl 24h --output file --ca-cert ca.crt --ca-key ca.key shop',
       },
     ],
@@ -83,11 +85,11 @@ export const etcdUserCommands: readonly Command[] = [
   },
   {
     words: ['etcd', 'root-issue'],
-    summary: 'issue a certificate for the user root of etcd, valid for two hours',
+    summary: 'issue a two-hour client certificate for the etcd root user',
     flags: { output, ...authority },
     examples: [
       {
-        does: 'For etcdctl, in ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY',
+        does: 'Write files for ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY',
         line: 'e2d etcd root-issue --output file --ca-cert ca.crt --ca-key ca.key',
       },
     ],

@@ -53,18 +53,21 @@ function meaningsOf(wanted: string, ids: readonly string[]): readonly (readonly 
 }
 
 function ambiguous(word: string, ids: readonly string[]): E2dError {
-  return new E2dError(`"${word}" could be ${ids.slice(0, -1).join(', ')} or ${ids.at(-1)}.`, {
-    code: 'E2D_UNKNOWN_WORD',
-    remedy: 'Give one of them, or as many of its last parts as tell it from the others.',
-  });
+  return new E2dError(
+    `"${word}" is ambiguous. It matches ${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}.`,
+    {
+      code: 'E2D_UNKNOWN_WORD',
+      remedy: 'Use one of these names, or a suffix that matches only one.',
+    },
+  );
 }
 
 function unknown(word: string, topics: readonly Topic[]): E2dError {
   const names = topics.flatMap(({ kind, id }) =>
     kind === 'state' ? [id, id.slice(id.lastIndexOf('.') + 1)] : [id],
   );
-  return new E2dError(`e2d knows nothing called "${word}".${didYouMean(word, names)}`, {
+  return new E2dError(`Unknown term "${word}".${didYouMean(word, names)}`, {
     code: 'E2D_UNKNOWN_WORD',
-    remedy: '"e2d explain" lists all that can be explained.',
+    remedy: 'Run "e2d explain" to list all terms.',
   });
 }

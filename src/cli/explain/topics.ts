@@ -125,7 +125,7 @@ function messageTopics(book: Book): readonly Topic[] {
   const events = book.transitions.filter(({ kind }) => kind === 'event');
   return [...new Set(events.map(({ trigger }) => trigger))]
     .filter((id) => !Object.hasOwn(eventSentences, id))
-    .map((id) => eventTopic(book, id, 'A message from one chart to the others.'));
+    .map((id) => eventTopic(book, id, 'An internal event that one chart sends to the others.'));
 }
 
 function actorTopic(
@@ -143,9 +143,14 @@ function guardTopics(book: Book): readonly Topic[] {
   const names = book.transitions.flatMap(({ guard }) => (guard === null ? [] : [nameOf(guard)]));
   return [...new Set(names)].map((name) => {
     const guarded = book.transitions.filter(({ guard }) => guard && nameOf(guard) === name);
-    return topic('guard', name, `Lets a transition happen only if it holds: ${inWords(name)}.`, {
-      'transitions it guards': guarded.map(sentenceOf),
-    });
+    return topic(
+      'guard',
+      name,
+      `Allows a transition only if this condition is true: ${inWords(name)}.`,
+      {
+        'transitions it guards': guarded.map(sentenceOf),
+      },
+    );
   });
 }
 
@@ -153,7 +158,7 @@ function delayTopics(book: Book): readonly Topic[] {
   const delayed = book.transitions.filter(({ kind }) => kind === 'delay');
   const names = new Set(delayed.map(({ trigger }) => trigger.replace(/^after /, '')));
   return [...names].map((name) =>
-    topic('delay', name, `A time that the node waits: ${inWords(name)}.`, {
+    topic('delay', name, `A delay or timeout: ${inWords(name)}.`, {
       'ends in': delayed.filter(({ trigger }) => trigger === `after ${name}`).map(sentenceOf),
     }),
   );

@@ -5,7 +5,7 @@ import { json, nodeSelectionFlags, pick } from '../common-flags.ts';
 
 const output = option(file, {
   group: 'Output',
-  help: 'the file to write, which must not be there yet; - prints the key',
+  help: 'file to create, which must not exist; - prints the key',
   default: 'gossip.key',
 });
 
@@ -13,15 +13,15 @@ const output = option(file, {
 export const gossipKeyCommands: readonly Command[] = [
   {
     words: ['gossip-key', 'generate'],
-    summary: 'make a random key for gossip, in a file that its owner alone may read',
+    summary: 'generate a random gossip key in a file that only its owner can read',
     flags: { output },
     examples: [
       {
-        does: 'A first key, to be copied to every node',
+        does: 'Create the first key, then copy it to every node',
         line: 'e2d gossip-key generate --output /etc/e2d/gossip.key',
       },
       {
-        does: 'A second one, accepted beside it: the first step of a change',
+        does: 'Append a second key to start a key rotation',
         line: 'e2d gossip-key generate --output - >> /etc/e2d/gossip.key',
       },
     ],
@@ -29,14 +29,16 @@ export const gossipKeyCommands: readonly Command[] = [
   },
   {
     words: ['gossip-key', 'derive'],
-    summary: "write the gossip key that a CA's key gives",
+    summary: 'derive the gossip key from a CA key',
     flags: { ...pick('ca-key'), ...nodeSelectionFlags, output },
-    examples: [{ does: 'Into ./gossip.key', line: 'e2d gossip-key derive --ca-key ca.key' }],
+    examples: [
+      { does: 'Write the key to ./gossip.key', line: 'e2d gossip-key derive --ca-key ca.key' },
+    ],
     load: () => import('./derive.ts'),
   },
   {
     words: ['gossip-key', 'list'],
-    summary: 'show the ids of the gossip keys that the node on this machine accepts',
+    summary: 'list the IDs of the gossip keys that the local node accepts',
     flags: {
       ...nodeSelectionFlags,
       json,
@@ -46,7 +48,9 @@ export const gossipKeyCommands: readonly Command[] = [
         default: '3s',
       }),
     },
-    examples: [{ does: 'Does this node hold the new key already?', line: 'e2d gossip-key list' }],
+    examples: [
+      { does: 'Check whether this node has loaded a new key', line: 'e2d gossip-key list' },
+    ],
     load: () => import('./list.ts'),
   },
 ];

@@ -5,49 +5,56 @@ import type { Command } from '../command.ts';
 
 const member = {
   name: 'NAME',
-  help: 'a member; the one of this machine unless given',
+  help: 'member name; defaults to the local member',
   optional: true,
 } as const;
 
 const asked = {
-  'dry-run': option(toggle, { group: 'Output', help: 'show what would be, and do nothing' }),
-  wait: option(toggle, { group: 'Output', help: 'wait until it has left' }),
-  yes: option(toggle, { group: 'Output', help: 'do not ask' }),
+  'dry-run': option(toggle, { group: 'Output', help: 'show the plan and change nothing' }),
+  wait: option(toggle, { group: 'Output', help: 'wait until the member has left' }),
+  yes: option(toggle, { group: 'Output', help: 'skip the confirmation' }),
 };
 
 /** The `e2d node` subcommands, in help order. */
 export const nodeCommands: readonly Command[] = [
   {
     words: ['node', 'leave'],
-    summary: 'have a member leave the cluster for good; a node that stands by takes its place',
+    summary: 'remove a member permanently; a standby node takes its place',
     flags: { ...asked, ...clusterFlags },
     examples: [
-      { does: 'Before a machine is given back', line: 'e2d node leave n2 --yes --wait' },
-      { does: 'The node of this machine', line: 'e2d node leave' },
+      {
+        does: 'Remove a member before you decommission its machine',
+        line: 'e2d node leave n2 --yes --wait',
+      },
+      { does: 'Remove the local member', line: 'e2d node leave' },
     ],
     argument: member,
     load: () => import('./leave.ts'),
   },
   {
     words: ['node', 'replace'],
-    summary: 'have a member leave, and its node or another one join as a new member',
+    summary: 'remove a member, and let its node or another node join as a new member',
     flags: {
       ...asked,
       'despite-majority': option(toggle, {
         group: 'Cluster',
-        help: 'while the members’ data differs: also a member that has the same data as most',
+        help:
+          "if the members' data is inconsistent, allow replacing a member that agrees with the " +
+          'majority',
       }),
       ...clusterFlags,
     },
-    examples: [{ does: 'A member whose data is in doubt', line: 'e2d node replace n2 --wait' }],
+    examples: [
+      { does: 'Replace a member whose data may be corrupt', line: 'e2d node replace n2 --wait' },
+    ],
     argument: member,
     load: () => import('./replace.ts'),
   },
   {
     words: ['node', 'return'],
-    summary: 'let a node that was told to leave stay, or join again',
+    summary: 'cancel "e2d node leave", so that the node stays or rejoins',
     flags: { ...clusterFlags },
-    examples: [{ does: 'On any node', line: 'e2d node return n2' }],
+    examples: [{ does: 'Run on any node', line: 'e2d node return n2' }],
     argument: member,
     load: () => import('./return.ts'),
   },

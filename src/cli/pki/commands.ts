@@ -31,46 +31,46 @@ const hostsKind: Kind<readonly string[]> = {
 
 const nameKind = matching(
   /^[A-Za-z0-9][\w.@-]{0,63}$/,
-  'at most 64 letters, digits and . _ @ -, a letter or digit first',
+  'at most 64 letters, digits and . _ @ -, starting with a letter or digit',
   'NAME',
 );
 
 const authority = {
   'ca-cert': option(file, {
     group: 'TLS',
-    help: 'certificate (PEM) of the authority',
+    help: 'CA certificate (PEM)',
     default: 'ca.crt',
   }),
   'ca-key': option(file, {
     group: 'TLS',
-    help: 'private key (PEM) of the authority',
+    help: 'CA private key (PEM)',
     default: 'ca.key',
   }),
 };
 const algorithm = option(choice(...keyAlgorithms), {
   group: 'TLS',
-  help: 'kind of the new keys',
-  defaultNote: "that of the authority's",
+  help: 'key algorithm',
+  defaultNote: 'same as the CA',
 });
 const lifetime = option(lifetimeKind, {
   group: 'TLS',
-  help: 'how long they are valid; never longer than the authority',
+  help: "certificate lifetime, capped at the CA's expiry",
   default: '43800h',
 });
 const hosts = option(hostsKind, {
   group: 'TLS',
-  help: 'IP addresses and DNS names by which the node is reached',
+  help: 'IP addresses and DNS names of the node',
 });
 const outputDir = option(directory, {
   group: 'Output',
-  help: 'directory to write to; made if it is not there',
+  help: 'output directory; created if missing',
   default: '.',
 });
-const force = option(toggle, { group: 'Output', help: 'write over what is there' });
+const force = option(toggle, { group: 'Output', help: 'overwrite existing files' });
 const dir = option(directory, {
   group: 'TLS',
-  help: 'directory of the certificates, where no FILE is given',
-  defaultNote: 'those that the node on this machine shows; without one, this directory',
+  help: 'directory of the certificates, if no FILE is given',
+  defaultNote: "the local node's certificates, or else the current directory",
 });
 /**
  * CA flags for commands that work on existing certificates. The default is the node's CA, or the
@@ -79,12 +79,12 @@ const dir = option(directory, {
 const existingCaFlags = {
   'ca-cert': option(file, {
     group: 'TLS',
-    help: 'certificate (PEM) of the authority',
+    help: 'CA certificate (PEM)',
     defaultNote: "the node's, or ca.crt in --dir",
   }),
   'ca-key': option(file, {
     group: 'TLS',
-    help: 'private key (PEM) of the authority',
+    help: 'CA private key (PEM)',
     defaultNote: "the node's, or ca.key in --dir",
   }),
 };
@@ -94,27 +94,27 @@ const certificateFiles = { name: 'FILE', isFile: true, many: true, optional: tru
 export const pkiCommands: readonly Command[] = [
   {
     words: ['pki', 'init'],
-    summary: 'make a certificate authority: the root of trust of a cluster',
+    summary: 'create a certificate authority (CA) for a cluster',
     flags: {
       ...authority,
       algorithm: option(choice(...keyAlgorithms), {
         group: 'TLS',
-        help: 'kind of its key; the first e2d reads rsa-2048 alone',
+        help: 'key algorithm; the original e2d supports only rsa-2048',
         default: 'ecdsa-p256',
       }),
       lifetime: option(lifetimeKind, {
         group: 'TLS',
-        help: 'how long it is valid',
+        help: 'lifetime of the CA',
         default: '43800h',
       }),
-      name: option(nameKind, { group: 'TLS', help: 'its common name', default: 'e2d-ca' }),
+      name: option(nameKind, { group: 'TLS', help: 'common name of the CA', default: 'e2d-ca' }),
       force,
       json,
     },
     examples: [
-      { does: 'ca.crt and ca.key in this directory', line: 'e2d pki init' },
+      { does: 'Write ca.crt and ca.key to the current directory', line: 'e2d pki init' },
       {
-        does: 'Elsewhere, for ten years',
+        does: 'Create a ten-year CA in /etc/e2d',
         line: 'e2d pki init --ca-cert /etc/e2d/ca.crt --ca-key /etc/e2d/ca.key --lifetime 10y',
       },
     ],
@@ -127,7 +127,9 @@ export const pkiCommands: readonly Command[] = [
       ...authority,
       hosts: option(hostsKind, {
         group: 'TLS',
-        help: "further names of the node, besides loopback and this machine's address",
+        help:
+          "IP addresses and DNS names of the node, in addition to loopback and this machine's " +
+          'address',
       }),
       'output-dir': outputDir,
       algorithm,
@@ -137,7 +139,7 @@ export const pkiCommands: readonly Command[] = [
     },
     examples: [
       {
-        does: 'For another machine, from where the authority is',
+        does: 'Issue certificates for another machine, on the machine that has the CA key',
         line: 'e2d pki gencerts --hosts 10.0.0.5,db1.example --output-dir db1',
       },
     ],
@@ -149,18 +151,17 @@ export const pkiCommands: readonly Command[] = [
     flags: {
       profile: option(choice(...profiles), {
         group: 'TLS',
-        help: 'what it is for: etcd’s client port, its peer port, or a client; needed',
+        help: "purpose: etcd's client port (server), its peer port, or a client; required",
       }),
       name: option(nameKind, {
         group: 'TLS',
-        help: 'common name, which is the user to etcd, and the name of the files',
-        defaultNote:
-          'of a server or peer "etcd PROFILE", and files named after it; clients need one',
+        help: 'common name, also used as the etcd user and the file name; required for a client',
+        defaultNote: '"etcd PROFILE", with files named after the profile',
       }),
       hosts,
       role: option(choice('viewer', 'operator'), {
         group: 'TLS',
-        help: 'what its owner may do where e2d is asked from afar',
+        help: 'role in the admin API',
         defaultNote: 'nothing',
       }),
       ...authority,
@@ -172,7 +173,7 @@ export const pkiCommands: readonly Command[] = [
     },
     examples: [
       {
-        does: 'For a person who may look, for a day',
+        does: 'Give a user read-only access for one day',
         line: 'e2d pki issue --profile client --name alice --role viewer --lifetime 24h',
       },
     ],
@@ -180,35 +181,41 @@ export const pkiCommands: readonly Command[] = [
   },
   {
     words: ['pki', 'renew'],
-    summary: 'replace certificates and keys by new ones with the same names and usages',
+    summary: 'renew certificates and their keys, keeping the names and usages',
     flags: {
       dir,
       ...existingCaFlags,
       lifetime: option(lifetimeKind, {
         group: 'TLS',
-        help: 'how long they are valid; never longer than the authority',
-        defaultNote: 'as long as each was valid before',
+        help: "certificate lifetime, capped at the CA's expiry",
+        defaultNote: 'same as before',
       }),
       ...nodeSelectionFlags,
       json,
     },
     argument: certificateFiles,
     examples: [
-      { does: 'Those of the node on this machine', line: 'e2d pki renew' },
-      { does: 'server, peer and client of another', line: 'e2d pki renew --dir db1' },
-      { does: 'One, whose key lies beside it', line: 'e2d pki renew alice.crt' },
+      { does: "Renew the local node's certificates", line: 'e2d pki renew' },
+      {
+        does: "Renew another node's server, peer and client certificates",
+        line: 'e2d pki renew --dir db1',
+      },
+      {
+        does: 'Renew one certificate, whose key is in the same directory',
+        line: 'e2d pki renew alice.crt',
+      },
     ],
     load: () => import('./renew.ts'),
   },
   {
     words: ['pki', 'status'],
-    summary: 'list certificates: names, usages, expiry, and what is wrong with them',
+    summary: 'list certificates with their names, usages, expiry and problems',
     flags: { dir, 'ca-cert': existingCaFlags['ca-cert'], ...nodeSelectionFlags, json },
     argument: certificateFiles,
     examples: [
-      { does: 'Those of the node on this machine', line: 'e2d pki status' },
+      { does: "Check the local node's certificates", line: 'e2d pki status' },
       {
-        does: 'All in a directory; exits with 1 when one is wrong',
+        does: 'Check a directory; exit with 1 if a certificate has a problem',
         line: 'e2d pki status --dir /etc/e2d',
       },
     ],
@@ -216,42 +223,45 @@ export const pkiCommands: readonly Command[] = [
   },
   {
     words: ['pki', 'rotate'],
-    summary: 'change the authority of a running cluster, in phases; called again it goes on',
+    summary: 'rotate the CA of a running cluster in phases; run it again to resume',
     flags: {
       'new-ca-cert': option(file, {
         group: 'TLS',
-        help: 'certificate (PEM) of the authority that is to be the only one',
+        help: 'certificate (PEM) of the new CA',
       }),
-      'new-ca-key': option(file, { group: 'TLS', help: 'its private key (PEM)' }),
+      'new-ca-key': option(file, { group: 'TLS', help: 'private key (PEM) of the new CA' }),
       'old-ca-cert': option(file, {
         group: 'TLS',
-        help: 'certificate (PEM) of the authority that is to go',
-        defaultNote: 'the other one of --ca-cert',
+        help: 'certificate (PEM) of the old CA',
+        defaultNote: 'the other CA in --ca-cert',
       }),
       'old-ca-key': option(file, {
         group: 'TLS',
-        help: 'its private key (PEM), which confirms the new one',
+        help: 'private key (PEM) of the old CA, used to approve the new CA',
         defaultNote: '--ca-key',
       }),
       'drop-old': option(toggle, {
         group: 'TLS',
-        help: 'the third phase, too: clients with certificates of the old are refused then',
+        help: 'also run the third phase, after which certificates from the old CA are rejected',
       }),
-      abort: option(toggle, { group: 'TLS', help: 'call it off, while it is in its first phase' }),
-      status: option(toggle, { group: 'Output', help: 'only show how far it is' }),
+      abort: option(toggle, {
+        group: 'TLS',
+        help: 'cancel the rotation; possible only in the first phase',
+      }),
+      status: option(toggle, { group: 'Output', help: 'show the progress and change nothing' }),
       ...etcdAsE2d,
       json,
     },
     examples: [
       {
-        does: 'On a node: every member trusts the new one, and shows its certificates',
+        does: 'On a node: make all members trust the new CA and use certificates from it',
         line: 'e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key',
       },
       {
-        does: 'When all clients have certificates of the new one, the old one goes',
+        does: 'Remove the old CA once all clients have new certificates',
         line: 'e2d pki rotate --drop-old --new-ca-cert new.crt --new-ca-key new.key',
       },
-      { does: 'How far is it?', line: 'e2d pki rotate --status' },
+      { does: 'Show the progress', line: 'e2d pki rotate --status' },
     ],
     load: () => import('./rotate.ts'),
   },

@@ -14,52 +14,54 @@ const assignment: Kind<string> = {
 export const replayFlags = {
   until: option(moment, {
     group: 'Output',
-    help: 'the last moment to look at: an entry, a time, or a duration from the start',
+    help: 'end point: an entry number, a time, or a duration from the start of the log',
     defaultNote: 'the end',
   }),
   from: option(moment, {
     group: 'Output',
-    help: 'the first moment to show and compare',
+    help: 'start point, in the same format as --until',
     defaultNote: 'the start',
   }),
-  states: option(toggle, { group: 'Output', help: 'one line for each transition' }),
+  states: option(toggle, { group: 'Output', help: 'print one line per state transition' }),
   why: option(moment, {
     group: 'Output',
-    help: 'the event, facts, rule and reason behind the state at this moment',
+    help: 'explain the state at this point: its event, facts, rule and reason',
   }),
   disagreements: option(toggle, {
     group: 'Output',
-    help: 'where e2d would have acted otherwise than the manager that it ran beside, with --observe',
+    help:
+      'for a log from observe mode: show where e2d would have acted differently from the other ' +
+      'manager',
   }),
   svg: option(svgSwitch, {
     group: 'Output',
-    help: 'the chart with the states marked that are active at --until; --svg=FILE writes a file',
+    help: 'draw the chart with the states that are active at --until; --svg=FILE writes a file',
   }),
   chart: option(
     { ...text, placeholder: 'NAME' },
     {
       group: 'Output',
-      help: 'the chart to draw, such as node, member or backup',
-      defaultNote: 'the chart that last changed its state',
+      help: 'chart to draw, such as node, member or backup',
+      defaultNote: 'the chart that changed state last',
     },
   ),
   format: option(choice('text', 'mermaid', 'svg', 'json'), {
     group: 'Output',
-    help: 'text or json for what is said; mermaid or svg for a picture of the chart',
+    help: 'output format; mermaid and svg draw the chart',
     default: 'text',
   }),
   'what-if': option(assignment, {
     group: 'Output',
-    help: 'the same inputs under another configuration: the first decision that differs',
+    help: 'replay with a changed option, and show the first decision that differs',
   }),
   web: option(toggle, {
     group: 'Output',
-    help: 'serve a page that shows the given bundles or event logs',
+    help: 'serve a web page for the given bundles or event logs',
   }),
   port: option(integer(0, 65_535), {
     group: 'Output',
-    help: 'port of that page, on 127.0.0.1',
-    defaultNote: 'a free one',
+    help: 'with --web: port to listen on, on 127.0.0.1',
+    defaultNote: 'any free port',
   }),
   ...nodeSelectionFlags,
 } as const;

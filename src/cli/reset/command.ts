@@ -5,17 +5,17 @@ import { json, nodeSelectionFlags, pick, tls } from '../common-flags.ts';
 
 export const resetCommand: Command = {
   words: ['reset'],
-  summary: "remove a stopped node's identity and markers, and move its data aside",
+  summary: "remove a stopped node's identity and marker files, and move its data aside",
   flags: {
     'dry-run': option(toggle, {
       group: 'Output',
       help: 'run the checks and show what would change',
     }),
-    yes: option(toggle, { group: 'Output', help: 'skip the confirmation; needs --lineage' }),
+    yes: option(toggle, { group: 'Output', help: 'skip the confirmation; requires --lineage' }),
     json,
     lineage: option(text, {
       group: 'Cluster',
-      help: 'lineage that this node discards, as --dry-run shows it',
+      help: 'lineage to discard on this node, as shown by --dry-run',
     }),
     ...nodeSelectionFlags,
     ...pick('peer-addr'),
@@ -24,7 +24,10 @@ export const resetCommand: Command = {
   examples: [
     { does: 'Show what a reset would remove', line: 'e2d reset --dry-run' },
     { does: 'Reset the node of a test cluster', line: 'e2d reset --data-dir /tmp/e2d/n1' },
-    { does: 'In a script', line: 'e2d reset --yes --lineage 8a176e87b228bca3.0-f50f59580f95f6e9' },
+    {
+      does: 'Reset without confirmation, in a script',
+      line: 'e2d reset --yes --lineage 8a176e87b228bca3.0-f50f59580f95f6e9',
+    },
   ],
   load: () => import('./reset.ts'),
 };

@@ -6,23 +6,23 @@ import { nodeSelectionFlags, readingKeys, store, tls } from '../common-flags.ts'
 import { momentFlags } from '../snapshot/moment-flags.ts';
 
 const word = {
-  yes: option(toggle, { group: 'Output', help: 'do not ask; needs --lineage' }),
+  yes: option(toggle, { group: 'Output', help: 'skip the confirmation; requires --lineage' }),
   lineage: option(text, {
     group: 'Cluster',
-    help: 'the lineage whose later writes you give up, as --dry-run shows it',
+    help: 'lineage whose later writes to discard, as shown by --dry-run',
   }),
   'dry-run': option(toggle, {
     group: 'Output',
-    help: 'run all checks and show the plan, but change nothing',
+    help: 'run all checks, show the plan and change nothing',
   }),
   timeout: option(duration(1), {
     group: 'Output',
-    help: 'how long to wait for an answer',
+    help: 'time to wait for the node to respond',
     default: '3s',
   }),
   wait: option(duration(1000), {
     group: 'Output',
-    help: 'how long to watch; the restore itself goes on',
+    help: 'time to follow the progress; the restore continues afterwards',
     default: '15m',
   }),
 };
@@ -31,11 +31,11 @@ const word = {
 export const restoreCommands: readonly Command[] = [
   {
     words: ['restore'],
-    summary: 'go back to a snapshot, or approve the restore of a lost cluster',
+    summary: 'roll back to a backup, or approve the restore of a lost cluster',
     flags: {
       'call-off': option(toggle, {
         group: 'Cluster',
-        help: 'withdraw an order to go back, or let go of a plan whose coordinator is gone',
+        help: 'cancel a restore request, or abandon a plan whose coordinator is gone',
       }),
       ...momentFlags,
       ...word,
@@ -47,12 +47,15 @@ export const restoreCommands: readonly Command[] = [
     argument: { name: 'ID', optional: true },
     examples: [
       {
-        does: 'What a cluster would lose that goes back to the moment of ten minutes ago',
+        does: 'Show what rolling back ten minutes would discard',
         line: 'e2d restore --dry-run --to-time 10m',
       },
-      { does: 'What would change', line: 'e2d restore --dry-run 2026-11-21T10:00:00Z' },
       {
-        does: 'Without a question, for a script',
+        does: 'Preview the restore of a snapshot',
+        line: 'e2d restore --dry-run 2026-11-21T10:00:00Z',
+      },
+      {
+        does: 'Restore without confirmation, in a script',
         line: 'e2d restore latest --yes --lineage 1f2e3d4c5b6a7988',
       },
     ],
@@ -60,11 +63,11 @@ export const restoreCommands: readonly Command[] = [
   },
   {
     words: ['recover'],
-    summary: 'rebuild a cluster without quorum from the best of what is left',
+    summary: 'rebuild a cluster that has permanently lost quorum',
     flags: {
-      source: option(matching(/^\S+$/, 'this-node or the id of a snapshot', 'this-node|ID'), {
+      source: option(matching(/^\S+$/, 'this-node or a snapshot ID', 'this-node|ID'), {
         group: 'Cluster',
-        help: 'what to rebuild from',
+        help: "source to rebuild from: this node's data or a snapshot",
         defaultNote: 'the most complete source',
       }),
       ...word,
@@ -74,8 +77,8 @@ export const restoreCommands: readonly Command[] = [
       ...tls,
     },
     examples: [
-      { does: 'What is left, and what each choice would lose', line: 'e2d recover --dry-run' },
-      { does: 'From the data of this node', line: 'e2d recover --source this-node' },
+      { does: 'List the sources and what each would lose', line: 'e2d recover --dry-run' },
+      { does: "Rebuild from this node's data", line: 'e2d recover --source this-node' },
     ],
     load: () => import('./recover.ts'),
   },

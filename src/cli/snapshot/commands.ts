@@ -20,11 +20,11 @@ const retention = pick(
 );
 const etcdBinaries = pick('etcd-bin-dir', 'etcd-cache-dir', 'etcd-version', 'etcd-releases-url');
 
-const yes = option(toggle, { group: 'Output', help: 'do it without asking' });
+const yes = option(toggle, { group: 'Output', help: 'skip the confirmation' });
 const lineage = option(text, {
   group: 'Snapshots',
-  help: 'the lineage meant',
-  defaultNote: "the running cluster's own",
+  help: 'lineage to use',
+  defaultNote: 'that of the running cluster',
 });
 
 const id: Argument = { name: 'ID' };
@@ -32,12 +32,12 @@ const id: Argument = { name: 'ID' };
 /** `name=url,name=url`, in etcd's format. */
 const memberPairs = matching(
   /^[A-Za-z0-9][\w.-]{0,62}=https?:\/\/[^,\s]+(,[A-Za-z0-9][\w.-]{0,62}=https?:\/\/[^,\s]+)*$/,
-  'NAME=PEER-URL pairs joined by commas, such as a=http://10.0.0.1:2380,b=http://10.0.0.2:2380',
+  'NAME=PEER-URL pairs separated by commas, such as a=http://10.0.0.1:2380,b=http://10.0.0.2:2380',
   'NAME=URL,...',
 );
 const clusterToken = matching(
   /^[A-Za-z0-9][A-Za-z0-9._-]{3,39}$/,
-  'from 4 to 40 letters, digits, dots, dashes and underscores, a letter or digit first',
+  '4 to 40 letters, digits, dots, dashes and underscores, starting with a letter or digit',
   'TOKEN',
 );
 
@@ -45,19 +45,23 @@ const clusterToken = matching(
 export const snapshotCommands: readonly Command[] = [
   {
     words: ['snapshot', 'save'],
-    summary: 'take a snapshot of the running cluster, into the store or into a file',
+    summary: 'save a snapshot of the running cluster to the backup store or a file',
     flags: {
-      to: option(matching(/^(file|s3|https):\/\/\P{Cc}+$/u, 'the URL of a store', 'URL'), {
+      to: option(matching(/^(file|s3|https):\/\/\P{Cc}+$/u, 'the URL of a backup store', 'URL'), {
         group: 'Snapshots',
-        help: 'another store than the configured one; a file:// folder is made where its parent is',
+        help:
+          'save to this backup store instead of the configured one; a file:// directory is ' +
+          'created if its parent exists',
       }),
       output: option(file, {
         group: 'Snapshots',
-        help: 'write a plain file instead, as etcdctl does: gzip if it ends in .gz; named in a folder',
+        help:
+          'save to a plain file, as etcdctl does; a name that ends in .gz is compressed, and a ' +
+          'directory gets a generated file name',
       }),
       'max-backups': option(integer(1, 1_000_000), {
         group: 'Snapshots',
-        help: 'with --output FOLDER: how many of its etcd-*.backup files to keep',
+        help: 'with --output DIR: number of etcd-*.backup files to keep',
         defaultNote: 'all',
       }),
       ...store,
@@ -69,9 +73,9 @@ export const snapshotCommands: readonly Command[] = [
       json,
     },
     examples: [
-      { does: 'Into the store of the nodes', line: 'e2d snapshot save' },
+      { does: "Save to the cluster's backup store", line: 'e2d snapshot save' },
       {
-        does: 'Daily files in a folder, a fortnight of them',
+        does: 'Save to a directory and keep the last 14 files',
         line: 'e2d snapshot save --output /var/backups/etcd --max-backups 14',
       },
     ],
@@ -79,7 +83,7 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'list'],
-    summary: 'list the snapshots in the store, the latest first',
+    summary: 'list the snapshots in the backup store, newest first',
     flags: {
       ranges: option(toggle, {
         group: 'Output',
@@ -91,13 +95,16 @@ export const snapshotCommands: readonly Command[] = [
       json,
     },
     examples: [
-      { does: 'All of a bucket', line: 'e2d snapshot list --snapshot-backup-url s3://b/etcd' },
+      {
+        does: 'List the snapshots in a bucket',
+        line: 'e2d snapshot list --snapshot-backup-url s3://b/etcd',
+      },
     ],
     load: () => import('./list.ts'),
   },
   {
     words: ['snapshot', 'show'],
-    summary: 'tell all that is known of a snapshot, and whether a restore would choose it',
+    summary: "show a snapshot's details, and whether a restore would choose it",
     flags: {
       ...store,
       ...readingKeys,
@@ -106,17 +113,17 @@ export const snapshotCommands: readonly Command[] = [
       json,
     },
     argument: id,
-    examples: [{ does: 'The latest one', line: 'e2d snapshot show latest' }],
+    examples: [{ does: 'Show the latest snapshot', line: 'e2d snapshot show latest' }],
     load: () => import('./show.ts'),
   },
   {
     words: ['snapshot', 'get'],
-    summary: 'fetch a snapshot into a file that etcdutl restores',
+    summary: 'download a snapshot as a file that etcdutl can restore',
     flags: {
-      output: option(file, { group: 'Snapshots', help: 'the file to write; needed' }),
+      output: option(file, { group: 'Snapshots', help: 'file to write; required' }),
       'as-stored': option(toggle, {
         group: 'Snapshots',
-        help: 'the bytes as they are in the store: packed, and encrypted where it is',
+        help: 'download the stored bytes without decompressing or decrypting them',
       }),
       ...momentFlags,
       ...store,
@@ -127,9 +134,12 @@ export const snapshotCommands: readonly Command[] = [
     },
     argument: { ...id, optional: true },
     examples: [
-      { does: 'The latest one, checked', line: 'e2d snapshot get latest --output etcd.db' },
       {
-        does: 'All keys as they were an hour ago',
+        does: 'Download and verify the latest snapshot',
+        line: 'e2d snapshot get latest --output etcd.db',
+      },
+      {
+        does: 'Download the database as it was an hour ago',
         line: 'e2d snapshot get --to-time 1h --output before.db',
       },
     ],
@@ -137,12 +147,12 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'log'],
-    summary: 'tell which keys were changed when, from the store alone',
+    summary: 'list key changes over time, using only the backup store',
     flags: {
-      prefix: option(text, { group: 'Snapshots', help: 'only keys that begin so' }),
+      prefix: option(text, { group: 'Snapshots', help: 'show only keys with this prefix' }),
       since: option(time, {
         group: 'Snapshots',
-        help: 'from this time on, or from so long ago',
+        help: 'start time: a timestamp, or an age such as 1h',
         defaultNote: 'the newest snapshot',
       }),
       lineage,
@@ -153,7 +163,7 @@ export const snapshotCommands: readonly Command[] = [
     },
     examples: [
       {
-        does: 'Who deleted it, and when?',
+        does: 'Find out when a key was deleted',
         line: 'e2d snapshot log --since 1h --prefix /registry/deployments/',
       },
     ],
@@ -161,28 +171,28 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'diff'],
-    summary: 'tell which keys differ between two moments, from the store alone',
+    summary: 'list the keys that differ between two points in time in the backup store',
     flags: { lineage, ...store, ...readingKeys, ...nodeSelectionFlags, json },
     argument: { name: 'MOMENT MOMENT', count: 2 },
     examples: [
-      { does: 'Between two revisions', line: 'e2d snapshot diff 120345 120400' },
-      { does: 'In the last hour, but for the last ten minutes', line: 'e2d snapshot diff 1h 10m' },
+      { does: 'Compare two revisions', line: 'e2d snapshot diff 120345 120400' },
+      { does: 'Compare one hour ago with ten minutes ago', line: 'e2d snapshot diff 1h 10m' },
     ],
     load: () => import('./diff.ts'),
   },
   {
     words: ['snapshot', 'get-key'],
-    summary: 'bring one key back from the store, without touching the cluster',
+    summary: 'read one key from the backup store, without a cluster restore',
     flags: {
       at: option(moment, {
         group: 'Snapshots',
-        help: 'the moment at which it had the value',
-        defaultNote: 'the last at which it was there',
+        help: 'point in time to read: a revision, a timestamp, or an age such as 10m',
+        defaultNote: 'the last time the key existed',
       }),
-      output: option(file, { group: 'Snapshots', help: 'a new file for the value' }),
+      output: option(file, { group: 'Snapshots', help: 'write the value to this new file' }),
       put: option(toggle, {
         group: 'Snapshots',
-        help: 'write it into the running cluster, where the key is not there',
+        help: 'write the key to the running cluster, unless it exists there',
       }),
       lineage,
       ...store,
@@ -193,7 +203,7 @@ export const snapshotCommands: readonly Command[] = [
     argument: { name: 'KEY' },
     examples: [
       {
-        does: 'As it was ten minutes ago',
+        does: 'Restore a key to its value of ten minutes ago',
         line: 'e2d snapshot get-key /app/settings --at 10m --put',
       },
     ],
@@ -201,17 +211,19 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'verify'],
-    summary: 'read snapshots back and compare them; with --restore put them to the proof',
+    summary: 'verify the integrity of snapshots, or restore-test them with --restore',
     flags: {
-      all: option(toggle, { group: 'Snapshots', help: 'every snapshot, instead of one' }),
+      all: option(toggle, { group: 'Snapshots', help: 'verify all snapshots' }),
       restore: option(toggle, {
         group: 'Snapshots',
-        help: 'restore into a scratch etcd, compare its keys, and keep the outcome in the store',
+        help:
+          'restore into a temporary etcd, compare the keys, and record the result in the ' +
+          'backup store',
       }),
       'work-dir': option(directory, {
         group: 'Snapshots',
-        help: 'a directory with room for the database, twice',
-        defaultNote: "the system's for temporary files",
+        help: 'working directory, with free space for twice the database size',
+        defaultNote: "the system's temporary directory",
       }),
       ...store,
       ...readingKeys,
@@ -221,8 +233,11 @@ export const snapshotCommands: readonly Command[] = [
     },
     argument: { ...id, optional: true },
     examples: [
-      { does: 'The latest one', line: 'e2d snapshot verify' },
-      { does: 'Can it be restored, and how fast?', line: 'e2d snapshot verify --restore' },
+      { does: 'Verify the latest snapshot', line: 'e2d snapshot verify' },
+      {
+        does: 'Test a restore and measure how long it takes',
+        line: 'e2d snapshot verify --restore',
+      },
     ],
     load: () => import('./verify.ts'),
   },
@@ -240,15 +255,17 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'prune'],
-    summary: 'remove the snapshots of a lineage that the retention lets go',
+    summary: 'delete the snapshots of a lineage that the retention policy does not keep',
     flags: {
       'dry-run': option(toggle, {
         group: 'Snapshots',
-        help: 'tell why each stays or goes, and remove nothing',
+        help: 'show why each snapshot is kept or deleted, and delete nothing',
       }),
       force: option(toggle, {
         group: 'Snapshots',
-        help: 'go on where most of what was promised to be kept would go',
+        help:
+          'prune even if that deletes most of the snapshots that the previous retention policy ' +
+          'keeps',
       }),
       lineage,
       ...store,
@@ -257,16 +274,16 @@ export const snapshotCommands: readonly Command[] = [
       ...nodeSelectionFlags,
       json,
     },
-    examples: [{ does: 'Why does each stay or go?', line: 'e2d snapshot prune --dry-run' }],
+    examples: [{ does: 'Preview the pruning', line: 'e2d snapshot prune --dry-run' }],
     load: () => import('./prune.ts'),
   },
   {
     words: ['snapshot', 'delete'],
-    summary: 'remove snapshots by name',
+    summary: 'delete snapshots by ID',
     flags: {
       force: option(toggle, {
         group: 'Snapshots',
-        help: 'also the newest of a lineage, and the newest that was proven',
+        help: 'allow deleting the newest snapshot of a lineage, and the newest restore-tested one',
       }),
       yes,
       ...store,
@@ -276,7 +293,7 @@ export const snapshotCommands: readonly Command[] = [
     argument: { ...id, many: true },
     examples: [
       {
-        does: 'One, without being asked',
+        does: 'Delete one snapshot without confirmation',
         line: 'e2d snapshot delete --yes 2026-11-21T10:00:00Z-000000012345-a1b2c3',
       },
     ],
@@ -284,25 +301,25 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'restore'],
-    summary: 'restore a snapshot into the data dir of this node, while nothing runs on it',
+    summary: 'restore a snapshot into the data directory of a stopped node',
     flags: {
       'initial-cluster': option(memberPairs, {
         group: 'Cluster',
-        help: 'all members, where several nodes restore the same snapshot',
-        defaultNote: 'this node alone; others may join it',
+        help: 'all members, if several nodes restore the same snapshot',
+        defaultNote: 'only this node; others can join later',
       }),
       'initial-cluster-token': option(clusterToken, {
         group: 'Cluster',
-        help: 'never used before, and the same on each of these nodes',
-        defaultNote: 'a random one',
+        help: 'cluster token; must be new, and the same on all of these nodes',
+        defaultNote: 'random',
       }),
       lineage: option(text, {
         group: 'Cluster',
-        help: 'the lineage whose later writes you give up, where other members may have them',
+        help: 'lineage whose later writes to discard, if other members may have them',
       }),
       yes: option(toggle, {
         group: 'Output',
-        help: 'do not ask; needs --lineage where other members may have newer data',
+        help: 'skip the confirmation; requires --lineage if other members may have newer data',
       }),
       ...momentFlags,
       ...pick('name', 'data-dir', 'state-dir', 'host', 'client-addr', 'peer-addr'),
@@ -316,13 +333,16 @@ export const snapshotCommands: readonly Command[] = [
     },
     argument: { name: 'ID|FILE', isFile: true, optional: true },
     examples: [
-      { does: 'One node', line: 'e2d snapshot restore latest --data-dir /var/lib/etcd' },
       {
-        does: 'To the moment of ten minutes ago',
+        does: 'Restore a single node',
+        line: 'e2d snapshot restore latest --data-dir /var/lib/etcd',
+      },
+      {
+        does: 'Restore to the point in time ten minutes ago',
         line: 'e2d snapshot restore --to-time 10m --data-dir /var/lib/etcd',
       },
       {
-        does: 'From a file that etcdctl saved',
+        does: 'Restore from a file that etcdctl saved',
         line: 'e2d snapshot restore ./etcd.db --data-dir /var/lib/etcd --yes',
       },
     ],

@@ -7,7 +7,7 @@ export type GivenTime = { readonly atMs: number } | { readonly agoMs: number };
 const wallTime = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
 export const time: Kind<GivenTime> = {
-  allowed: 'a time such as 2026-12-22T11:36:00Z, or how long ago, such as 10m',
+  allowed: 'a timestamp such as 2026-12-22T11:36:00Z, or an age such as 10m',
   placeholder: 'TIME',
   parse(given) {
     if (wallTime.test(given)) {
@@ -21,7 +21,7 @@ export const time: Kind<GivenTime> = {
 
 /** A point in time as one argument: a revision, a timestamp or an age. */
 export const moment: Kind<GivenTime | { readonly revision: number }> = {
-  allowed: 'a revision, a time such as 2026-12-22T11:36:00Z, or how long ago, such as 10m, or now',
+  allowed: 'a revision, a timestamp such as 2026-12-22T11:36:00Z, an age such as 10m, or now',
   placeholder: 'MOMENT',
   parse(given) {
     if (given === 'now' || given === 'latest') return { agoMs: 0 };
@@ -33,10 +33,10 @@ export const moment: Kind<GivenTime | { readonly revision: number }> = {
 export const momentFlags = {
   'to-revision': option(integer(1, Number.MAX_SAFE_INTEGER), {
     group: 'Snapshots',
-    help: 'the moment after this revision of etcd, made of a snapshot and the changes after it',
+    help: 'point in time to restore: an etcd revision, which is included',
   }),
   'to-time': option(time, {
     group: 'Snapshots',
-    help: 'the moment at this time, or so long ago, by the clock of the nodes',
+    help: "point in time to restore: a timestamp by the nodes' clocks, or an age such as 10m",
   }),
 };
