@@ -4,7 +4,6 @@ import {
   age,
   choice,
   directory,
-  duration,
   file,
   integer,
   integerOf,
@@ -23,7 +22,14 @@ import { defragCommand } from './cluster/defrag-command.ts';
 import { restartCommand } from './cluster/restart-command.ts';
 import { switchoverCommand } from './cluster/switchover-command.ts';
 import type { Command } from './command.ts';
-import { json, nodeSelectionFlags, pick } from './common-flags.ts';
+import {
+  etcdBinaries,
+  installedEtcd,
+  json,
+  nodeSelectionFlags,
+  reword,
+  timeout,
+} from './common-flags.ts';
 import { ctlCommand } from './ctl/ctl-command.ts';
 import { dbCommands } from './db/commands.ts';
 import { endpointFormats } from './endpoints/render.ts';
@@ -68,31 +74,23 @@ export const commands: readonly Command[] = [
       ...nodeSelectionFlags,
       ...remoteFlags,
       check: option(toggle, {
-        group: 'Output',
         help:
           'print a short verdict; exit with 0 if healthy, 1 if degraded, or 3 if there is no ' +
           'quorum or this node is not serving or not responding; ignores backup health',
       }),
       wait: option(toggleWith('healthy'), {
-        group: 'Output',
         help: 'like --check, but wait until healthy, for at most 5m or --timeout',
       }),
       cluster: option(toggle, {
-        group: 'Output',
         help:
           'compare cluster ID, leader, member list, version and keys across members; exit with ' +
           '0 if they agree, 1 if not, or 3 without quorum',
       }),
       watch: option(toggle, {
-        group: 'Output',
         help: 'poll all members every second, and exit with 1 if they report different leaders',
       }),
       json,
-      timeout: option(duration(1), {
-        group: 'Output',
-        help: 'how long to wait for an answer',
-        default: '3s',
-      }),
+      timeout,
     },
     examples: [
       { does: 'Show the node of /etc/e2d.yaml, or else the one in ./data', line: 'e2d status' },
@@ -116,18 +114,13 @@ export const commands: readonly Command[] = [
       ...nodeSelectionFlags,
       ...remoteFlags,
       format: option(choice(...endpointFormats), {
-        group: 'Output',
         help:
           'output format: a value for "etcdctl --endpoints", an environment variable, or JSON ' +
           'with member names',
         default: 'etcdctl',
       }),
-      watch: option(toggle, { group: 'Output', help: 'print the URLs again whenever they change' }),
-      timeout: option(duration(1), {
-        group: 'Output',
-        help: 'how long to wait for an answer',
-        default: '3s',
-      }),
+      watch: option(toggle, { help: 'print the URLs again whenever they change' }),
+      timeout,
     },
     examples: [
       {
@@ -144,15 +137,8 @@ export const commands: readonly Command[] = [
     flags: {
       ...nodeSelectionFlags,
       ...remoteFlags,
-      output: option(file, {
-        group: 'Output',
-        help: 'write atomically to this file instead of standard output',
-      }),
-      timeout: option(duration(1), {
-        group: 'Output',
-        help: 'how long to wait for an answer',
-        default: '3s',
-      }),
+      output: option(file, { help: 'write atomically to this file instead of standard output' }),
+      timeout,
     },
     examples: [
       {
@@ -167,50 +153,37 @@ export const commands: readonly Command[] = [
     summary: "show a node's live statechart, or collect an incident bundle",
     flags: {
       format: option(choice('tree', 'json', 'mermaid', 'dot', 'svg'), {
-        group: 'Output',
         help: 'output format; mermaid, dot and svg draw the chart and highlight the active states',
         default: 'tree',
       }),
       chart: option(
         { ...text, placeholder: 'NAME' },
         {
-          group: 'Output',
           help: 'chart to draw, such as backup, member or join',
           defaultNote: 'the actor tree, or the supervisor in a diagram',
         },
       ),
-      watch: option(toggle, { group: 'Output', help: 'update live in the terminal' }),
-      web: option(toggle, { group: 'Output', help: 'serve a live web page' }),
+      watch: option(toggle, { help: 'update live in the terminal' }),
+      web: option(toggle, { help: 'serve a live web page' }),
       port: option(integer(0, 65_535), {
-        group: 'Output',
         help: 'with --web: port to listen on, on 127.0.0.1',
         defaultNote: 'any free port',
       }),
       bundle: option(file, {
-        group: 'Output',
         help:
           'write an incident bundle: the event logs, status, configuration and etcd log of ' +
           'every node, without secrets or etcd values',
       }),
-      since: option(age, {
-        group: 'Output',
-        help: 'with --bundle: how far back to collect',
-        default: '1h',
-      }),
+      since: option(age, { help: 'with --bundle: how far back to collect', default: '1h' }),
       peers: option(addresses, {
-        group: 'Output',
         help: 'with --bundle: admin API addresses of the other nodes',
         defaultNote: "the known peers, at this node's admin port",
       }),
-      force: option(toggle, { group: 'Output', help: 'with --bundle: replace an existing file' }),
+      force: option(toggle, { help: 'with --bundle: replace an existing file' }),
       json,
       ...nodeSelectionFlags,
       ...remoteFlags,
-      timeout: option(duration(1), {
-        group: 'Output',
-        help: 'how long to wait for an answer',
-        default: '3s',
-      }),
+      timeout,
     },
     examples: [
       { does: 'Watch in the terminal', line: 'e2d inspect --watch' },
@@ -275,11 +248,13 @@ export const commands: readonly Command[] = [
     summary: "download etcd into e2d's cache",
     flags: {
       version: option(optionOf('etcd-version').kind, {
-        group: 'etcd',
         help: 'version to install',
         defaultNote: 'the newest known version',
       }),
-      ...pick('etcd-cache-dir', 'etcd-releases-url'),
+      ...reword({
+        'etcd-cache-dir': 'directory to install etcd into',
+        'etcd-releases-url': 'base URL of a mirror to download from',
+      }),
       ...nodeSelectionFlags,
     },
     examples: [
@@ -291,7 +266,7 @@ export const commands: readonly Command[] = [
   {
     words: ['etcd', 'list'],
     summary: 'list the available etcd binaries in order of preference',
-    flags: { ...pick('etcd-bin-dir', 'etcd-cache-dir'), ...nodeSelectionFlags, json },
+    flags: { ...installedEtcd, ...nodeSelectionFlags, json },
     examples: [{ does: 'List the binaries', line: 'e2d etcd list' }],
     load: () => import('./etcd/list.ts'),
   },
@@ -315,22 +290,18 @@ export const commands: readonly Command[] = [
     words: ['playground'],
     summary: 'start a disposable local cluster, inject failures and watch it recover',
     flags: {
-      nodes: option(integerOf(1, 3, 5), {
-        group: 'Cluster',
-        help: 'number of nodes',
-        default: '3',
-        short: 'n',
-      }),
+      nodes: option(integerOf(1, 3, 5), { help: 'number of nodes', default: '3', short: 'n' }),
       keep: option(directory, {
-        group: 'Cluster',
         help: 'directory in which to keep the cluster for the next run',
         defaultNote: 'delete the cluster on exit',
       }),
       script: option(choice(...scriptNames), {
-        group: 'Output',
         help: 'run a scripted demo without a terminal; the exit code reports the result',
       }),
-      ...pick('etcd-bin-dir', 'etcd-cache-dir', 'etcd-version', 'etcd-releases-url', 'config'),
+      ...reword({
+        config: { help: 'config file to read the etcd binary options from', defaultNote: 'none' },
+      }),
+      ...etcdBinaries,
     },
     examples: [
       { does: 'Run three nodes interactively', line: 'e2d playground' },
@@ -346,25 +317,13 @@ export const commands: readonly Command[] = [
     words: ['simulate'],
     summary: 'inject faults into simulated clusters and check every safety rule',
     flags: {
-      seed: option(integer(0, 2 ** 32 - 1), { group: 'Cluster', help: 'run only this seed' }),
-      seeds: option(integer(1, 1_000_000), {
-        group: 'Cluster',
-        help: 'number of seeds to run',
-        default: '100',
-      }),
-      from: option(integer(0, 2 ** 31), {
-        group: 'Cluster',
-        help: 'first seed to run',
-        default: '1',
-      }),
+      seed: option(integer(0, 2 ** 32 - 1), { help: 'run only this seed' }),
+      seeds: option(integer(1, 1_000_000), { help: 'number of seeds to run', default: '100' }),
+      from: option(integer(0, 2 ** 31), { help: 'first seed to run', default: '1' }),
       shrink: option(toggle, {
-        group: 'Output',
         help: 'with --seed: reduce a failing seed to a minimal set of faults',
       }),
-      coverage: option(file, {
-        group: 'Output',
-        help: 'write a coverage report in Markdown to this file',
-      }),
+      coverage: option(file, { help: 'write a coverage report in Markdown to this file' }),
       json,
     },
     examples: [

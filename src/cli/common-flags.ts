@@ -1,46 +1,95 @@
-import { toggle } from '../config/kinds.ts';
-import type { Option } from '../config/option.ts';
+import { duration, toggle } from '../config/kinds.ts';
+import type { Group, Option } from '../config/option.ts';
 import { option } from '../config/option.ts';
 import type { OptionName } from '../config/options.ts';
 import { optionOf } from '../config/options.ts';
 
-/** The flags of every command. */
-export const commonFlags = {
-  help: option(toggle, { group: 'Output', help: 'show this help', short: 'h' }),
-  verbose: optionOf('verbose'),
-};
+type Flags = Readonly<Record<string, Option>>;
 
-export const json = option(toggle, { group: 'Output', help: 'print JSON' });
+/** A new help text, or one with a new description of the default. */
+type Wording = string | Pick<Option, 'help' | 'defaultNote'>;
 
-/** Reuses node options as flags of a command. */
-export function pick(...names: readonly OptionName[]): Readonly<Record<string, Option>> {
-  return Object.fromEntries(names.map((name) => [name, optionOf(name)]));
+/** Reuses node options that mean the same as in `e2d run`, under the given heading. */
+export function pick(group: Group, ...names: readonly OptionName[]): Flags {
+  const copyOf = (name: OptionName): Option => ({ ...optionOf(name), group, isReused: true });
+  return Object.fromEntries(names.map((name) => [name, copyOf(name)]));
 }
 
+/**
+ * Reuses node options with help that says what they mean to the command. Without a heading, they
+ * are listed with the command's own flags.
+ */
+export function reword(wordings: Partial<Record<OptionName, Wording>>, group?: Group): Flags {
+  const copies = Object.entries(wordings).map(([name, wording]) => {
+    const { group: _, ...shared } = optionOf(name as OptionName);
+    const texts = typeof wording === 'string' ? { help: wording } : wording;
+    return [name, { ...shared, ...texts, ...(group && { group }), isReused: true }];
+  });
+  return Object.fromEntries(copies);
+}
+
+/** The flags of every command. */
+export const commonFlags: Flags = {
+  help: option(toggle, { group: 'Global options', help: 'show this help', short: 'h' }),
+  ...pick('Global options', 'verbose'),
+};
+
+export const json = option(toggle, { help: 'print JSON' });
+
+export const timeout = option(duration(1), {
+  help: 'time to wait for the node to respond',
+  default: '3s',
+});
+
 /** Flags that select the node. */
-export const nodeSelectionFlags = pick('config', 'cluster-name', 'data-dir', 'state-dir');
+export const nodeSelectionFlags = {
+  ...reword({ config: 'config file of the node' }, 'Node selection'),
+  ...pick('Node selection', 'cluster-name'),
+  ...reword(
+    { 'data-dir': 'data directory of the node', 'state-dir': 'state directory of the node' },
+    'Node selection',
+  ),
+};
 
 /** Flags for the node's certificates and the CAs that it trusts. */
-export const tls = pick(
-  'ca-cert',
-  'peer-ca-cert',
-  'server-cert',
-  'server-key',
-  'peer-cert',
-  'peer-key',
-  'client-cert',
-  'client-key',
-  'client-cert-auth',
+export const tls = reword(
+  {
+    'ca-cert': 'CA certificate (PEM) to verify the server',
+    'peer-ca-cert': "the node's separate CA certificate (PEM) for peers",
+    'server-cert': "the node's server certificate (PEM)",
+    'server-key': 'private key of --server-cert',
+    'peer-cert': "the node's peer certificate (PEM)",
+    'peer-key': 'private key of --peer-cert',
+    'client-cert': 'client certificate (PEM) to authenticate with',
+    'client-key': 'private key of --client-cert',
+    'client-cert-auth': 'whether the node requires client certificates',
+  },
+  'Connection to etcd',
 );
 
 /** The flags that a command needs to reach this node's own etcd. */
-export const ownEtcd = { ...pick('host', 'client-addr', 'required-cluster-size'), ...tls };
+export const ownEtcd = {
+  ...reword(
+    {
+      host: { help: 'host of the node', defaultNote: 'detected' },
+      'client-addr': "client address of the node's etcd",
+      'required-cluster-size': "the node's cluster size, which affects the default host",
+    },
+    'Connection to etcd',
+  ),
+  ...tls,
+};
 
 /** Flags to access that etcd as e2d's user, or as root if the CA key is available. */
-export const etcdAsE2d = { ...ownEtcd, ...pick('ca-key'), ...nodeSelectionFlags };
+export const etcdAsE2d = {
+  ...nodeSelectionFlags,
+  ...ownEtcd,
+  ...reword({ 'ca-key': "CA private key (PEM), to act as etcd's root user" }),
+};
 
 /** Flags for the location and credentials of the backup store. */
 export const store = pick(
+  'Backup store',
   'snapshot-backup-url',
   's3-endpoint',
   's3-region',
@@ -57,8 +106,26 @@ export const store = pick(
 );
 
 /** Flags for the keys that decrypt snapshots. */
-export const readingKeys = pick(
-  'ca-key',
-  'snapshot-encryption-key-file',
-  'snapshot-decryption-key-file',
-);
+export const readingKeys = {
+  ...reword(
+    {
+      'ca-key': 'CA private key (PEM), if the backup encryption key is derived from it',
+      'snapshot-encryption-key-file': 'file that contains the backup encryption key',
+    },
+    'Backup keys',
+  ),
+  ...pick('Backup keys', 'snapshot-decryption-key-file'),
+};
+
+/** Flags to find an installed etcd. */
+export const installedEtcd = pick('etcd binaries', 'etcd-bin-dir', 'etcd-cache-dir');
+
+/** Flags to find an etcd, and to download it if necessary. */
+export const etcdBinaries = {
+  ...installedEtcd,
+  ...reword(
+    { 'etcd-version': { help: 'etcd version to use', defaultNote: 'chosen automatically' } },
+    'etcd binaries',
+  ),
+  ...pick('etcd binaries', 'etcd-releases-url'),
+};

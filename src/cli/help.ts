@@ -1,9 +1,11 @@
 import type { Option } from '../config/option.ts';
 import { optionNames, optionOf, variableOf } from '../config/options.ts';
-import type { Argument, Command } from './command.ts';
+import type { Command } from './command.ts';
 
 const lineWidth = 100;
 const helpColumn = 34;
+
+export type Flag = readonly [name: string, option: Option];
 
 interface Topic {
   /** As in `e2d help keys`. */
@@ -102,11 +104,10 @@ export function overview(commands: readonly Command[]): string {
 
 export function commandHelp(command: Command): string {
   const { words, summary, flags, argument, examples } = command;
-  const usage = ['e2d', ...words, '[OPTIONS]', ...usageOf(argument)];
   return text([
     `e2d ${words.join(' ')}: ${summary}`,
     '',
-    `Usage: ${usage.join(' ')}`,
+    `Usage: ${usageOf(command)}`,
     ...(argument?.choices ? [`${argument.name} is one of: ${argument.choices.join(', ')}.`] : []),
     ...groupLines(flags),
     ...('config' in flags ? ['', ...sourcesNote(flags)] : []),
@@ -116,10 +117,11 @@ export function commandHelp(command: Command): string {
   ]);
 }
 
-function usageOf(argument: Argument | undefined): readonly string[] {
-  if (argument === undefined) return [];
+export function usageOf({ words, argument }: Command): string {
+  const start = `e2d ${words.join(' ')} [OPTIONS]`;
+  if (argument === undefined) return start;
   const name = `${argument.name}${argument.many ? '...' : ''}`;
-  return [argument.optional ? `[${name}]` : name];
+  return `${start} ${argument.optional ? `[${name}]` : name}`;
 }
 
 /** Explains where options can be set. The example is an option that the command has. */
@@ -134,13 +136,25 @@ function sourcesNote(flags: Command['flags']): readonly string[] {
   return [...wrap(sentence, lineWidth), 'Write durations as 500ms, 30s, 5m or 1h30m.'];
 }
 
-function groupLines(flags: Readonly<Record<string, Option>>): string[] {
-  const groups = new Map<string, string[]>();
-  for (const [name, option] of Object.entries(flags)) {
-    groups.set(option.group, [...(groups.get(option.group) ?? []), ...flagLines(name, option)]);
+/** Groups flags by heading: the command's own first, and the global ones last. */
+export function groupsOf(flags: Command['flags']): readonly (readonly [string, Flag[]])[] {
+  const groups = new Map<string, Flag[]>([['Options', []]]);
+  for (const flag of Object.entries(flags)) {
+    const heading = flag[1].group ?? 'Options';
+    groups.set(heading, [...(groups.get(heading) ?? []), flag]);
   }
-  const title = (group: string) => (groups.size === 1 ? 'Options:' : `${group}:`);
-  return [...groups].flatMap(([group, lines]) => ['', title(group), ...lines]);
+  const rank = (heading: string) => Number(heading === 'Global options');
+  return [...groups]
+    .filter(([, members]) => members.length > 0)
+    .sort(([one], [other]) => rank(one) - rank(other));
+}
+
+function groupLines(flags: Command['flags']): string[] {
+  return groupsOf(flags).flatMap(([heading, members]) => [
+    '',
+    `${heading}:`,
+    ...members.flatMap(([name, option]) => flagLines(name, option)),
+  ]);
 }
 
 function flagLines(name: string, option: Option): string[] {

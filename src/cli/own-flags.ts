@@ -30,7 +30,7 @@ export function ownFlagProblems(command: Command, given: Invocation['flags']['gi
   return given.flatMap(({ option: name, origin, text }) => {
     const own = command.flags[name];
     const shared = findOption(name);
-    const isShared = shared !== undefined && own === optionOf(shared);
+    const isShared = own?.isReused || (shared !== undefined && own === optionOf(shared));
     const kind = isShared ? undefined : own?.kind;
     if (kind === undefined || kind.parse(text) !== undefined) return [];
     return [`${origin} ${JSON.stringify(text)} must be ${kind.allowed}.`];

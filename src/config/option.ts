@@ -6,7 +6,8 @@ import type { Kind } from './kinds.ts';
  */
 export interface Option<T = unknown> {
   readonly kind: Kind<T>;
-  readonly group: Group;
+  /** The heading in help. A command's own flags have none, and are listed under "Options". */
+  readonly group?: Group;
   /** What the option does, as a phrase for help and docs. */
   readonly help: string;
   /** The default value, as a user would write it. */
@@ -20,9 +21,28 @@ export interface Option<T = unknown> {
   readonly secret?: true;
   /** Set when the option makes no sense inside a configuration file. */
   readonly notInFile?: true;
+  /** Set on a command's copy of a node option, which is validated with the configuration. */
+  readonly isReused?: true;
 }
 
-type Group = 'Node' | 'Cluster' | 'TLS' | 'etcd' | 'Discovery' | 'Snapshots' | 'Output';
+export type Group =
+  | 'Node'
+  | 'Cluster'
+  | 'TLS'
+  | 'etcd'
+  | 'Discovery'
+  | 'Backup'
+  | 'Retention'
+  | 'Restore'
+  | 'Backup store'
+  | 'Config file'
+  | 'Logging'
+  | 'Node selection'
+  | 'Remote node'
+  | 'Connection to etcd'
+  | 'Backup keys'
+  | 'etcd binaries'
+  | 'Global options';
 
 /** Defines an option, and preserves the type of its value. */
 export function option<T, const O extends Omit<Option<T>, 'kind'>>(

@@ -1,7 +1,7 @@
 import { discoveryMethods, kubernetesService } from './discovery.ts';
 import type { Kind } from './kinds.ts';
 import * as kinds from './kinds.ts';
-import type { Option } from './option.ts';
+import type { Group, Option } from './option.ts';
 import { option } from './option.ts';
 import { snapshotOptions } from './snapshot-options.ts';
 
@@ -243,28 +243,28 @@ export const options = {
   ...snapshotOptions,
 
   config: option(kinds.file, {
-    group: 'Output',
+    group: 'Config file',
     help: 'YAML config file; its keys are the flag names without the leading dashes',
     defaultNote: '/etc/e2d.yaml, unless --data-dir or --state-dir is set',
     notInFile: true,
   }),
   'cluster-name': option(nodeName, {
-    group: 'Output',
+    group: 'Config file',
     help: 'select one of several clusters on this machine; reads /etc/e2d/NAME.yaml',
     notInFile: true,
   }),
   'log-level': option(kinds.choice('trace', 'debug', 'info', 'warn', 'error', 'fatal'), {
-    group: 'Output',
+    group: 'Logging',
     help: 'minimum level to log',
     defaultNote: 'info, or debug with --verbose',
   }),
   'log-format': option(kinds.choice('json', 'pretty', 'journal'), {
-    group: 'Output',
+    group: 'Logging',
     help: 'format of the log on standard error',
     defaultNote: 'pretty on a terminal, journal under systemd, otherwise json',
   }),
   verbose: option(kinds.toggle, {
-    group: 'Output',
+    group: 'Logging',
     help: 'log more, and show the causes of errors',
     default: 'false',
     short: 'v',
@@ -295,7 +295,7 @@ export function variableOf(spelling: string): string {
   return `E2D_${spelling.toUpperCase().replaceAll('-', '_')}`;
 }
 
-export function optionOf(name: OptionName): Option {
+export function optionOf(name: OptionName): Option & { readonly group: Group } {
   return options[name];
 }
 

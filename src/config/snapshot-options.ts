@@ -1,8 +1,6 @@
 import * as kinds from './kinds.ts';
 import { option } from './option.ts';
 
-const group = 'Snapshots';
-/** Only a rough check. `checkSnapshots` reports the clearer errors from `parseStoreUrl`. */
 const storeUrl = kinds.matching(
   /^(file|s3|azblob|gs|https):\/\/\P{Cc}*$/u,
   'a URL that begins with file://, s3://, azblob://, gs:// or https://',
@@ -29,159 +27,159 @@ const storageAccount = kinds.matching(
 /** The backup options: backup store, schedule, format, retention, restore tests and restores. */
 export const snapshotOptions = {
   'snapshot-backup-url': option(storeUrl, {
-    group,
+    group: 'Backup store',
     help:
       'URL of the backup store: file:///DIR, s3://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, ' +
       'gs://BUCKET/PREFIX or https://REGION.digitaloceanspaces.com/BUCKET/PATH',
   }),
   'snapshot-interval': option(kinds.duration(1000), {
-    group,
+    group: 'Backup',
     help: 'interval between snapshots if continuous backup is off; skipped if nothing changed',
     defaultNote: '1m',
   }),
   'snapshot-schedule': option(cronExpression, {
-    group,
+    group: 'Backup',
     help: 'cron schedule for snapshots, in UTC; replaces --snapshot-interval',
     defaultNote: 'none',
   }),
   'backup-delay': option(kinds.durationOrOff(1000), {
-    group,
+    group: 'Backup',
     help:
       'continuous backup: target time for a write to reach the backup store, or off for ' +
       'snapshots only',
     defaultNote: '5s; off with --snapshot-interval, --snapshot-schedule or --control-store',
   }),
   'backup-full-interval': option(kinds.duration(1000), {
-    group,
+    group: 'Backup',
     help: 'interval between snapshots if continuous backup is on',
     default: '24h',
   }),
   'backup-max-requests': option(kinds.integer(1_000, 1_000_000_000), {
-    group,
+    group: 'Backup',
     help:
       'monthly limit on upload requests for continuous backup, met by raising --backup-delay; ' +
       'each 8 MB needs one more request',
     defaultNote: 'no limit',
   }),
   'snapshot-compression': option(kinds.toggle, {
-    group,
+    group: 'Backup',
     help: 'compress snapshots',
     default: 'false',
   }),
   'snapshot-encryption': option(kinds.toggle, {
-    group,
+    group: 'Backup',
     help: 'encrypt snapshots; requires --ca-key or --snapshot-encryption-key-file',
     default: 'false',
   }),
   'snapshot-encryption-key-file': option(kinds.file, {
-    group,
+    group: 'Backup',
     help: 'encrypt snapshots with the key in this file, instead of a key derived from --ca-key',
   }),
   'snapshot-decryption-key-file': option(kinds.files, {
-    group,
+    group: 'Backup',
     help: 'additional keys or CA keys, used only to decrypt backups; can be repeated',
   }),
   'snapshot-keep-all': option(kinds.age, {
-    group,
+    group: 'Retention',
     help: 'keep all snapshots up to this age',
     default: '1h',
   }),
   'snapshot-keep-hourly': option(kinds.age, {
-    group,
+    group: 'Retention',
     help: 'keep one snapshot per hour up to this age',
     default: '7d',
   }),
   'snapshot-keep-daily': option(kinds.age, {
-    group,
+    group: 'Retention',
     help: 'keep one snapshot per day up to this age',
     default: '1y',
   }),
   'snapshot-keep-count': option(kinds.integer(1, 1_000_000), {
-    group,
+    group: 'Retention',
     help: 'maximum number of snapshots to keep, regardless of age',
     defaultNote: 'no limit',
   }),
   'snapshot-verify-interval': option(kinds.durationOrOff(1000, kinds.offOrZero), {
-    group,
+    group: 'Backup',
     help: 'interval between restore tests, which restore a snapshot into a temporary etcd, or off',
     default: '24h',
   }),
   'restore-policy': option(kinds.choice('auto', 'manual'), {
-    group,
+    group: 'Restore',
     help:
       'whether a cluster that lost all its data is restored automatically or waits for an ' +
       'operator',
     default: 'auto',
   }),
   'restore-presume-lost-after': option(kinds.durationOrOff(1000, kinds.offOrZero), {
-    group,
+    group: 'Restore',
     help:
       'time that new machines wait for the members of a lost cluster before they restore it ' +
       'automatically, or off',
     default: 'off',
   }),
   'control-store': option(kinds.toggle, {
-    group,
+    group: 'Backup',
     help: "follow the control files that etcd-manager's tools write to the backup store",
     default: 'false',
   }),
   's3-endpoint': option(kinds.webAddress('https', 'http'), {
-    group,
+    group: 'Backup store',
     help: 'URL of an S3-compatible service, for an s3:// backup store',
     defaultNote: 'the AWS endpoint of the region',
   }),
   's3-region': option(region, {
-    group,
+    group: 'Backup store',
     help: 'region of the bucket',
     defaultNote: 'from the AWS configuration, or else the instance',
   }),
   's3-host-style': option(kinds.toggle, {
-    group,
+    group: 'Backup store',
     help: 'use virtual-hosted-style URLs (https://BUCKET.HOST) with --s3-endpoint',
     default: 'false',
   }),
   's3-ca-cert': option(kinds.file, {
-    group,
+    group: 'Backup store',
     help: 'additional CA certificate (PEM) to trust for the S3 service',
   }),
   's3-proxy': option(kinds.webAddress('http', 'https'), {
-    group,
+    group: 'Backup store',
     help: 'proxy for S3 requests only',
     secret: true,
   }),
   's3-kms-key-id': option(kinds.text, {
-    group,
+    group: 'Backup store',
     help: 'ID or ARN of the AWS KMS key for server-side encryption',
     defaultNote: "the bucket's setting",
   }),
   'azure-account': option(storageAccount, {
-    group,
+    group: 'Backup store',
     help: 'name or host of the storage account, for an azblob:// backup store',
     defaultNote: '$AZURE_STORAGE_ACCOUNT',
   }),
   'aws-access-key': option(kinds.text, {
-    group,
+    group: 'Backup store',
     help: 'AWS access key ID',
     defaultNote: 'the AWS credential chain',
     secret: true,
   }),
   'aws-secret-key': option(kinds.text, {
-    group,
+    group: 'Backup store',
     help: 'AWS secret access key',
     secret: true,
   }),
   'aws-role-session-name': option(kinds.text, {
-    group,
+    group: 'Backup store',
     help: 'session name to use when assuming an AWS role',
   }),
   'do-spaces-key': option(kinds.text, {
-    group,
+    group: 'Backup store',
     help: 'DigitalOcean Spaces access key',
     formerly: ['digitalocean-spaces-key'],
     secret: true,
   }),
   'do-spaces-secret': option(kinds.text, {
-    group,
+    group: 'Backup store',
     help: 'DigitalOcean Spaces secret key',
     formerly: ['digitalocean-spaces-secret'],
     secret: true,

@@ -1,12 +1,12 @@
 import { file, matching, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
-import { nodeSelectionFlags, ownEtcd, pick, store, tls } from '../common-flags.ts';
+import { nodeSelectionFlags, ownEtcd, pick, store } from '../common-flags.ts';
 
 const unitName = matching(/^[A-Za-z0-9][A-Za-z0-9:_.@-]{0,200}$/, 'a systemd unit name', 'NAME');
-const asked = {
-  'dry-run': option(toggle, { group: 'Output', help: 'show the plan and change nothing' }),
-  yes: option(toggle, { group: 'Output', help: 'skip the confirmation' }),
+const planFlags = {
+  'dry-run': option(toggle, { help: 'show the plan and change nothing' }),
+  yes: option(toggle, { help: 'skip the confirmation' }),
 };
 
 /** Commands to migrate to e2d from another etcd manager, and away from e2d. */
@@ -15,15 +15,15 @@ export const adoptCommands: readonly Command[] = [
     words: ['adopt'],
     summary: "take over this machine's running etcd from its current manager",
     flags: {
-      ...asked,
-      manifest: option(file, {
-        group: 'Node',
-        help: 'static pod manifest of etcd, if e2d does not detect it',
-      }),
+      ...planFlags,
+      manifest: option(file, { help: 'static pod manifest of etcd, if e2d does not detect it' }),
       ...nodeSelectionFlags,
-      ...pick('name', 'host', 'client-addr', 'gossip-addr', 'gossip-label', 'bootstrap-addrs'),
-      ...tls,
-      ...pick('ca-key', 'gossip-key-file', 'etcd-bin-dir', 'etcd-cache-dir', 'etcd-version'),
+      ...pick('Node', 'name', 'host', 'client-addr', 'gossip-addr'),
+      ...pick('Cluster', 'gossip-label', 'bootstrap-addrs'),
+      ...pick('TLS', 'ca-cert', 'ca-key', 'peer-ca-cert', 'server-cert', 'server-key'),
+      ...pick('TLS', 'peer-cert', 'peer-key', 'client-cert', 'client-key', 'client-cert-auth'),
+      ...pick('TLS', 'gossip-key-file'),
+      ...pick('etcd', 'etcd-bin-dir', 'etcd-cache-dir', 'etcd-version'),
       ...store,
     },
     examples: [
@@ -36,18 +36,12 @@ export const adoptCommands: readonly Command[] = [
     words: ['release'],
     summary: 'stop e2d on this machine permanently and leave etcd running',
     flags: {
-      ...asked,
-      unit: option(unitName, {
-        group: 'Node',
-        help: 'systemd unit to create for etcd',
-        default: 'etcd',
-      }),
+      ...planFlags,
+      unit: option(unitName, { help: 'systemd unit to create for etcd', default: 'etcd' }),
       manifest: option(file, {
-        group: 'Node',
         help: 'static pod manifest to put back, which "e2d adopt" took from the kubelet',
       }),
       'remove-keys': option(toggle, {
-        group: 'Cluster',
         help: "delete e2d's own keys from etcd; use this on the last node",
       }),
       ...nodeSelectionFlags,

@@ -26,20 +26,20 @@ export type NodeAddress = string | RemoteNode;
 /** Flags that let a command query a remote node instead of the local one. */
 export const remoteFlags = {
   endpoint: option(address, {
-    group: 'TLS',
+    group: 'Remote node',
     help:
       'admin API address (--control-addr) of a node on another machine; requires --ca-cert, ' +
       '--client-cert and --client-key',
   }),
   'ca-cert': option(file, {
-    group: 'TLS',
+    group: 'Remote node',
     help: 'CA certificate (PEM) to verify the node',
   }),
   'client-cert': option(file, {
-    group: 'TLS',
+    group: 'Remote node',
     help: 'client certificate (PEM) with the organization e2d:viewers or e2d:operators',
   }),
-  'client-key': option(file, { group: 'TLS', help: 'private key of --client-cert' }),
+  'client-key': option(file, { group: 'Remote node', help: 'private key of --client-cert' }),
 };
 
 /** Returns the node that a command targets. Throws `E2D_BAD_CONFIG` and `E2D_TLS_FILE`. */

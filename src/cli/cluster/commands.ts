@@ -31,16 +31,12 @@ const sharedFlags: Kind<Readonly<Record<string, string>>> = {
 const reasonKind = matching(/^\P{Cc}{1,200}$/u, 'one line of at most 200 characters', 'TEXT');
 
 /** Flags of commands that show a plan, ask for confirmation, and can wait. */
-const asked = {
+const planFlags = {
   'dry-run': option(toggle, {
-    group: 'Output',
     help: 'run the preflight checks, show the steps and change nothing',
   }),
-  wait: option(toggle, {
-    group: 'Output',
-    help: 'show progress and wait until the change is complete',
-  }),
-  yes: option(toggle, { group: 'Output', help: 'skip the confirmation' }),
+  wait: option(toggle, { help: 'show progress and wait until the change is complete' }),
+  yes: option(toggle, { help: 'skip the confirmation' }),
 };
 
 /** The `e2d cluster` subcommands, in the order that help lists them. */
@@ -62,27 +58,21 @@ export const clusterCommands: readonly Command[] = [
     words: ['cluster', 'set'],
     summary: 'change the cluster size, the etcd flags or the etcd version',
     flags: {
-      size: option(integerOf(1, 3, 5, 7), {
-        group: 'Cluster',
-        help: 'desired number of members: 1, 3, 5 or 7',
-      }),
+      size: option(integerOf(1, 3, 5, 7), { help: 'desired number of members: 1, 3, 5 or 7' }),
       etcd: option(sharedFlags, {
-        group: 'Cluster',
         help:
           'set an etcd flag on all members, with a rolling restart; FLAG= unsets it; can be ' +
           'repeated',
       }),
       'etcd-version': option(etcdVersion, {
-        group: 'Cluster',
         help: 'desired etcd version; members change one at a time',
       }),
       lineage: option(text, {
-        group: 'Cluster',
         help:
           'lineage whose history to discard; required with --yes if etcd cannot change to the ' +
           'version in place',
       }),
-      ...asked,
+      ...planFlags,
       ...clusterFlags,
     },
     examples: [
@@ -98,7 +88,7 @@ export const clusterCommands: readonly Command[] = [
   {
     words: ['cluster', 'edit'],
     summary: 'edit the cluster spec (size and etcd flags) in your editor',
-    flags: { ...asked, ...clusterFlags },
+    flags: { ...planFlags, ...clusterFlags },
     examples: [{ does: 'Open the cluster spec in $EDITOR', line: 'e2d cluster edit' }],
     load: () => import('./edit.ts'),
   },
@@ -114,13 +104,9 @@ export const clusterCommands: readonly Command[] = [
     summary: 'start a maintenance pause, during which e2d does not change the cluster',
     flags: {
       for: option(lengthKind, {
-        group: 'Cluster',
         help: 'length of the pause, at most 1d; "e2d cluster resume" ends it early',
       }),
-      why: option(reasonKind, {
-        group: 'Cluster',
-        help: 'reason for the pause, shown on every node',
-      }),
+      why: option(reasonKind, { help: 'reason for the pause, shown on every node' }),
       ...clusterFlags,
     },
     examples: [

@@ -9,10 +9,9 @@ export const defragCommand: Command = {
   summary: 'defragment the members one at a time to reclaim disk space',
   flags: {
     'dry-run': option(toggle, {
-      group: 'Output',
       help: 'run the checks, and estimate the space freed and the stall for each member',
     }),
-    yes: option(toggle, { group: 'Output', help: 'skip the confirmation' }),
+    yes: option(toggle, { help: 'skip the confirmation' }),
     json,
     ...clusterFlags,
   },

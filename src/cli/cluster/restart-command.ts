@@ -7,19 +7,10 @@ export const restartCommand: Command = {
   words: ['restart'],
   summary: 'restart etcd on one member, or on all members one at a time',
   flags: {
-    all: option(toggle, { group: 'Cluster', help: 'restart all members, the leader last' }),
-    'dry-run': option(toggle, {
-      group: 'Output',
-      help: 'run the preflight checks and change nothing',
-    }),
-    yes: option(toggle, {
-      group: 'Output',
-      help: 'skip the confirmation, even if the restart interrupts writes',
-    }),
-    wait: option(toggle, {
-      group: 'Output',
-      help: 'show progress and wait until all restarts are complete',
-    }),
+    all: option(toggle, { help: 'restart all members, the leader last' }),
+    'dry-run': option(toggle, { help: 'run the preflight checks and change nothing' }),
+    yes: option(toggle, { help: 'skip the confirmation, even if the restart interrupts writes' }),
+    wait: option(toggle, { help: 'show progress and wait until all restarts are complete' }),
     ...clusterFlags,
   },
   examples: [

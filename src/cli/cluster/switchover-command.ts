@@ -10,14 +10,9 @@ export const switchoverCommand: Command = {
   flags: {
     to: option(
       { ...text, placeholder: 'NAME' },
-      {
-        group: 'Cluster',
-        help: 'member to make the leader',
-        defaultNote: 'the most up-to-date healthy voter',
-      },
+      { help: 'member to make the leader', defaultNote: 'the most up-to-date healthy voter' },
     ),
     'dry-run': option(toggle, {
-      group: 'Output',
       help: 'show the current and the proposed leader, and change nothing',
     }),
     json,

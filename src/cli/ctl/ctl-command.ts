@@ -8,26 +8,22 @@ const { 'snapshot-backup-url': _, ...keysToStore } = store;
 /** A replacement for etcd-manager-ctl, with the same commands and flags. */
 export const ctlCommand: Command = {
   words: ['ctl'],
-  summary: 'manage a cluster with --control-store, as etcd-manager-ctl does',
+  summary: 'manage a cluster that runs with --control-store, as etcd-manager-ctl does',
   flags: {
     'backup-store': option(
       matching(/^\P{Cc}+$/u, 'the URL or directory of a backup store', 'URL'),
       {
-        group: 'Snapshots',
         help: 'URL or directory of the backup store',
         defaultNote: "the node's backup store, or else /backups",
       },
     ),
     'member-count': option(integer(1, 99), {
-      group: 'Cluster',
       help: 'with configure-cluster: desired number of members',
     }),
     'etcd-version': option(matching(/^\d+\.\d+\.\d+$/, 'a version such as 3.6.14', 'VERSION'), {
-      group: 'Cluster',
       help: 'with configure-cluster: desired etcd version',
     }),
     lineage: option(matching(/^\S+$/, 'a lineage name', 'LINEAGE'), {
-      group: 'Cluster',
       help:
         'with restore-backup: lineage whose later writes to discard, if the cluster is still ' +
         'running',

@@ -1,28 +1,19 @@
 import { choice, integer, matching } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
-import { remoteFlags } from '../client/remote-node.ts';
+import { clusterFlags } from '../cluster/cluster-flags.ts';
 import type { Argument, Command } from '../command.ts';
-import { json, nodeSelectionFlags, ownEtcd } from '../common-flags.ts';
+import { json } from '../common-flags.ts';
 
-const reach = { ...ownEtcd, ...nodeSelectionFlags, ...remoteFlags };
 const oneTable: Argument = { name: 'NAMESPACE TABLE', count: 2 };
 const column = matching(/^[A-Za-z][\w-]*$/, 'a column name', 'COLUMN');
 
-const which = {
+const queryFlags = {
   where: option(
     matching(/^[A-Za-z][\w-]*(=|<=?|>=?)/, 'COLUMN=VALUE, or with <, <=, > or >=', 'COLUMN=VALUE'),
-    {
-      group: 'Output',
-      help: 'filter rows by a column value; can be repeated, and all filters must match',
-    },
+    { help: 'filter rows by a column value; can be repeated, and all filters must match' },
   ),
-  'order-by': option(column, {
-    group: 'Output',
-    help: 'sort by this column',
-    defaultNote: 'index order',
-  }),
+  'order-by': option(column, { help: 'sort by this column', defaultNote: 'index order' }),
   direction: option(choice('ascending', 'descending'), {
-    group: 'Output',
     help: 'sort direction',
     default: 'ascending',
   }),
@@ -33,7 +24,7 @@ export const dbCommands: readonly Command[] = [
   {
     words: ['db', 'tables'],
     summary: 'list the e2db tables in etcd',
-    flags: { ...reach, json },
+    flags: { ...clusterFlags, json },
     argument: { name: 'NAMESPACE', optional: true },
     examples: [
       { does: 'List the tables of all namespaces', line: 'e2d db tables' },
@@ -45,13 +36,12 @@ export const dbCommands: readonly Command[] = [
     words: ['db', 'rows'],
     summary: 'show the rows of a table, without decrypting encrypted values',
     flags: {
-      ...which,
+      ...queryFlags,
       limit: option(integer(1, 1_000_000), {
-        group: 'Output',
         help: 'maximum number of rows to show',
         default: '20',
       }),
-      ...reach,
+      ...clusterFlags,
       json,
     },
     argument: oneTable,
@@ -67,7 +57,7 @@ export const dbCommands: readonly Command[] = [
   {
     words: ['db', 'explain'],
     summary: 'show the query plan: which index a query uses, if any',
-    flags: { ...which, ...reach },
+    flags: { ...queryFlags, ...clusterFlags },
     argument: oneTable,
     examples: [
       {
@@ -80,7 +70,7 @@ export const dbCommands: readonly Command[] = [
   {
     words: ['db', 'export'],
     summary: 'export the rows of a table as JSON Lines',
-    flags: { ...which, ...reach },
+    flags: { ...queryFlags, ...clusterFlags },
     argument: oneTable,
     examples: [
       { does: 'Export a table to a file', line: 'e2d db export shop people > people.jsonl' },

@@ -10,12 +10,10 @@ export const etcdBackupCommands: readonly Command[] = [
     summary: 'save a backup to a local directory and delete the oldest ones',
     flags: {
       dir: option(directory, {
-        group: 'Snapshots',
         help: 'backup directory; created if missing',
         default: '/var/cke/etcd-backups',
       }),
       'max-backups': option(integer(1, 1_000_000), {
-        group: 'Snapshots',
         help: 'number of backups to keep',
         default: '10',
       }),

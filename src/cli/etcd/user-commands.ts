@@ -2,9 +2,12 @@ import { parseDurationMs } from '../../config/durations.ts';
 import { choice, type Kind, text } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Argument, Command } from '../command.ts';
-import { etcdAsE2d, json, nodeSelectionFlags, pick } from '../common-flags.ts';
+import { etcdAsE2d, json, nodeSelectionFlags, reword } from '../common-flags.ts';
 
-const authority = { ...pick('ca-cert', 'ca-key'), ...nodeSelectionFlags };
+const caFlags = {
+  ...reword({ 'ca-cert': 'CA certificate (PEM)', 'ca-key': 'CA private key (PEM) to sign with' }),
+  ...nodeSelectionFlags,
+};
 const lifeKind: Kind<number> = {
   allowed: 'a duration from 1m to 100y, such as 24h, 90d or 10y',
   placeholder: 'DURATION',
@@ -15,7 +18,6 @@ const lifeKind: Kind<number> = {
 };
 
 const output = option(choice('json', 'file'), {
-  group: 'Output',
   help: 'print JSON, or write three files to the current directory',
   default: 'json',
 });
@@ -28,7 +30,6 @@ export const etcdUserCommands: readonly Command[] = [
     summary: 'enable, disable or show etcd authentication',
     flags: {
       'e2d-user': option(text, {
-        group: 'TLS',
         help:
           'additional certificate CN that an e2d of this cluster uses with etcd; can be ' +
           'repeated',
@@ -66,12 +67,11 @@ export const etcdUserCommands: readonly Command[] = [
     summary: 'issue a client certificate for an etcd user',
     flags: {
       ttl: option(lifeKind, {
-        group: 'TLS',
         help: "certificate lifetime, capped at the CA's expiry",
         default: '87600h',
       }),
       output,
-      ...authority,
+      ...caFlags,
     },
     argument: user,
     examples: [
@@ -86,7 +86,7 @@ export const etcdUserCommands: readonly Command[] = [
   {
     words: ['etcd', 'root-issue'],
     summary: 'issue a two-hour client certificate for the etcd root user',
-    flags: { output, ...authority },
+    flags: { output, ...caFlags },
     examples: [
       {
         does: 'Write files for ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY',

@@ -47,7 +47,7 @@ export const tagSentences: Readonly<Record<string, string>> = {
   seeksAdmission: 'the node is asking to join the cluster',
   serving: 'etcd is responding',
   waitsForOperator: 'the node needs an operator to continue',
-  danger: 'something is wrong',
+  danger: 'the node has a problem',
   ended: 'the node has stopped',
 };
 

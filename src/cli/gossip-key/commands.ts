@@ -1,10 +1,9 @@
-import { duration, file } from '../../config/kinds.ts';
+import { file } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
-import { json, nodeSelectionFlags, pick } from '../common-flags.ts';
+import { json, nodeSelectionFlags, reword, timeout } from '../common-flags.ts';
 
 const output = option(file, {
-  group: 'Output',
   help: 'file to create, which must not exist; - prints the key',
   default: 'gossip.key',
 });
@@ -30,7 +29,11 @@ export const gossipKeyCommands: readonly Command[] = [
   {
     words: ['gossip-key', 'derive'],
     summary: 'derive the gossip key from a CA key',
-    flags: { ...pick('ca-key'), ...nodeSelectionFlags, output },
+    flags: {
+      ...reword({ 'ca-key': 'CA private key (PEM) to derive the key from' }),
+      ...nodeSelectionFlags,
+      output,
+    },
     examples: [
       { does: 'Write the key to ./gossip.key', line: 'e2d gossip-key derive --ca-key ca.key' },
     ],
@@ -42,11 +45,7 @@ export const gossipKeyCommands: readonly Command[] = [
     flags: {
       ...nodeSelectionFlags,
       json,
-      timeout: option(duration(1), {
-        group: 'Output',
-        help: 'how long to wait for an answer',
-        default: '3s',
-      }),
+      timeout,
     },
     examples: [
       { does: 'Check whether this node has loaded a new key', line: 'e2d gossip-key list' },

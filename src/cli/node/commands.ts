@@ -9,10 +9,10 @@ const member = {
   optional: true,
 } as const;
 
-const asked = {
-  'dry-run': option(toggle, { group: 'Output', help: 'show the plan and change nothing' }),
-  wait: option(toggle, { group: 'Output', help: 'wait until the member has left' }),
-  yes: option(toggle, { group: 'Output', help: 'skip the confirmation' }),
+const planFlags = {
+  'dry-run': option(toggle, { help: 'show the plan and change nothing' }),
+  wait: option(toggle, { help: 'wait until the member has left' }),
+  yes: option(toggle, { help: 'skip the confirmation' }),
 };
 
 /** The `e2d node` subcommands, in help order. */
@@ -20,7 +20,7 @@ export const nodeCommands: readonly Command[] = [
   {
     words: ['node', 'leave'],
     summary: 'remove a member permanently; a standby node takes its place',
-    flags: { ...asked, ...clusterFlags },
+    flags: { ...planFlags, ...clusterFlags },
     examples: [
       {
         does: 'Remove a member before you decommission its machine',
@@ -35,9 +35,8 @@ export const nodeCommands: readonly Command[] = [
     words: ['node', 'replace'],
     summary: 'remove a member, and let its node or another node join as a new member',
     flags: {
-      ...asked,
+      ...planFlags,
       'despite-majority': option(toggle, {
-        group: 'Cluster',
         help:
           "if the members' data is inconsistent, allow replacing a member that agrees with the " +
           'majority',

@@ -35,40 +35,22 @@ const nameKind = matching(
   'NAME',
 );
 
-const authority = {
-  'ca-cert': option(file, {
-    group: 'TLS',
-    help: 'CA certificate (PEM)',
-    default: 'ca.crt',
-  }),
-  'ca-key': option(file, {
-    group: 'TLS',
-    help: 'CA private key (PEM)',
-    default: 'ca.key',
-  }),
+const caFlags = {
+  'ca-cert': option(file, { help: 'CA certificate (PEM)', default: 'ca.crt' }),
+  'ca-key': option(file, { help: 'CA private key (PEM)', default: 'ca.key' }),
 };
 const algorithm = option(choice(...keyAlgorithms), {
-  group: 'TLS',
   help: 'key algorithm',
   defaultNote: 'same as the CA',
 });
 const lifetime = option(lifetimeKind, {
-  group: 'TLS',
   help: "certificate lifetime, capped at the CA's expiry",
   default: '43800h',
 });
-const hosts = option(hostsKind, {
-  group: 'TLS',
-  help: 'IP addresses and DNS names of the node',
-});
-const outputDir = option(directory, {
-  group: 'Output',
-  help: 'output directory; created if missing',
-  default: '.',
-});
-const force = option(toggle, { group: 'Output', help: 'overwrite existing files' });
+const hosts = option(hostsKind, { help: 'IP addresses and DNS names of the node' });
+const outputDir = option(directory, { help: 'output directory; created if missing', default: '.' });
+const force = option(toggle, { help: 'overwrite existing files' });
 const dir = option(directory, {
-  group: 'TLS',
   help: 'directory of the certificates, if no FILE is given',
   defaultNote: "the local node's certificates, or else the current directory",
 });
@@ -78,12 +60,10 @@ const dir = option(directory, {
  */
 const existingCaFlags = {
   'ca-cert': option(file, {
-    group: 'TLS',
     help: 'CA certificate (PEM)',
     defaultNote: "the node's, or ca.crt in --dir",
   }),
   'ca-key': option(file, {
-    group: 'TLS',
     help: 'CA private key (PEM)',
     defaultNote: "the node's, or ca.key in --dir",
   }),
@@ -96,18 +76,13 @@ export const pkiCommands: readonly Command[] = [
     words: ['pki', 'init'],
     summary: 'create a certificate authority (CA) for a cluster',
     flags: {
-      ...authority,
+      ...caFlags,
       algorithm: option(choice(...keyAlgorithms), {
-        group: 'TLS',
         help: 'key algorithm; the original e2d supports only rsa-2048',
         default: 'ecdsa-p256',
       }),
-      lifetime: option(lifetimeKind, {
-        group: 'TLS',
-        help: 'lifetime of the CA',
-        default: '43800h',
-      }),
-      name: option(nameKind, { group: 'TLS', help: 'common name of the CA', default: 'e2d-ca' }),
+      lifetime: option(lifetimeKind, { help: 'lifetime of the CA', default: '43800h' }),
+      name: option(nameKind, { help: 'common name of the CA', default: 'e2d-ca' }),
       force,
       json,
     },
@@ -124,9 +99,8 @@ export const pkiCommands: readonly Command[] = [
     words: ['pki', 'gencerts'],
     summary: 'issue the server, peer and client certificates of a node',
     flags: {
-      ...authority,
+      ...caFlags,
       hosts: option(hostsKind, {
-        group: 'TLS',
         help:
           "IP addresses and DNS names of the node, in addition to loopback and this machine's " +
           'address',
@@ -150,21 +124,18 @@ export const pkiCommands: readonly Command[] = [
     summary: 'issue one certificate and its key',
     flags: {
       profile: option(choice(...profiles), {
-        group: 'TLS',
         help: "purpose: etcd's client port (server), its peer port, or a client; required",
       }),
       name: option(nameKind, {
-        group: 'TLS',
         help: 'common name, also used as the etcd user and the file name; required for a client',
         defaultNote: '"etcd PROFILE", with files named after the profile',
       }),
       hosts,
       role: option(choice('viewer', 'operator'), {
-        group: 'TLS',
         help: 'role in the admin API',
-        defaultNote: 'nothing',
+        defaultNote: 'none',
       }),
-      ...authority,
+      ...caFlags,
       'output-dir': outputDir,
       algorithm,
       lifetime,
@@ -186,7 +157,6 @@ export const pkiCommands: readonly Command[] = [
       dir,
       ...existingCaFlags,
       lifetime: option(lifetimeKind, {
-        group: 'TLS',
         help: "certificate lifetime, capped at the CA's expiry",
         defaultNote: 'same as before',
       }),
@@ -225,30 +195,21 @@ export const pkiCommands: readonly Command[] = [
     words: ['pki', 'rotate'],
     summary: 'rotate the CA of a running cluster in phases; run it again to resume',
     flags: {
-      'new-ca-cert': option(file, {
-        group: 'TLS',
-        help: 'certificate (PEM) of the new CA',
-      }),
-      'new-ca-key': option(file, { group: 'TLS', help: 'private key (PEM) of the new CA' }),
+      'new-ca-cert': option(file, { help: 'certificate (PEM) of the new CA' }),
+      'new-ca-key': option(file, { help: 'private key (PEM) of the new CA' }),
       'old-ca-cert': option(file, {
-        group: 'TLS',
         help: 'certificate (PEM) of the old CA',
         defaultNote: 'the other CA in --ca-cert',
       }),
       'old-ca-key': option(file, {
-        group: 'TLS',
         help: 'private key (PEM) of the old CA, used to approve the new CA',
         defaultNote: '--ca-key',
       }),
       'drop-old': option(toggle, {
-        group: 'TLS',
         help: 'also run the third phase, after which certificates from the old CA are rejected',
       }),
-      abort: option(toggle, {
-        group: 'TLS',
-        help: 'cancel the rotation; possible only in the first phase',
-      }),
-      status: option(toggle, { group: 'Output', help: 'show the progress and change nothing' }),
+      abort: option(toggle, { help: 'cancel the rotation; possible only in the first phase' }),
+      status: option(toggle, { help: 'show the progress and change nothing' }),
       ...etcdAsE2d,
       json,
     },

@@ -13,53 +13,41 @@ const assignment: Kind<string> = {
 
 export const replayFlags = {
   until: option(moment, {
-    group: 'Output',
     help: 'end point: an entry number, a time, or a duration from the start of the log',
     defaultNote: 'the end',
   }),
   from: option(moment, {
-    group: 'Output',
     help: 'start point, in the same format as --until',
     defaultNote: 'the start',
   }),
-  states: option(toggle, { group: 'Output', help: 'print one line per state transition' }),
+  states: option(toggle, { help: 'print one line per state transition' }),
   why: option(moment, {
-    group: 'Output',
     help: 'explain the state at this point: its event, facts, rule and reason',
   }),
   disagreements: option(toggle, {
-    group: 'Output',
     help:
       'for a log from observe mode: show where e2d would have acted differently from the other ' +
       'manager',
   }),
   svg: option(svgSwitch, {
-    group: 'Output',
     help: 'draw the chart with the states that are active at --until; --svg=FILE writes a file',
   }),
   chart: option(
     { ...text, placeholder: 'NAME' },
     {
-      group: 'Output',
       help: 'chart to draw, such as node, member or backup',
       defaultNote: 'the chart that changed state last',
     },
   ),
   format: option(choice('text', 'mermaid', 'svg', 'json'), {
-    group: 'Output',
     help: 'output format; mermaid and svg draw the chart',
     default: 'text',
   }),
   'what-if': option(assignment, {
-    group: 'Output',
     help: 'replay with a changed option, and show the first decision that differs',
   }),
-  web: option(toggle, {
-    group: 'Output',
-    help: 'serve a web page for the given bundles or event logs',
-  }),
+  web: option(toggle, { help: 'serve a web page for the given bundles or event logs' }),
   port: option(integer(0, 65_535), {
-    group: 'Output',
     help: 'with --web: port to listen on, on 127.0.0.1',
     defaultNote: 'any free port',
   }),

@@ -1,24 +1,20 @@
 import { text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
-import { json, nodeSelectionFlags, pick, tls } from '../common-flags.ts';
+import { json, nodeSelectionFlags, reword, tls } from '../common-flags.ts';
 
 export const resetCommand: Command = {
   words: ['reset'],
   summary: "remove a stopped node's identity and marker files, and move its data aside",
   flags: {
-    'dry-run': option(toggle, {
-      group: 'Output',
-      help: 'run the checks and show what would change',
-    }),
-    yes: option(toggle, { group: 'Output', help: 'skip the confirmation; requires --lineage' }),
+    'dry-run': option(toggle, { help: 'run the checks and show what would change' }),
+    yes: option(toggle, { help: 'skip the confirmation; requires --lineage' }),
     json,
-    lineage: option(text, {
-      group: 'Cluster',
-      help: 'lineage to discard on this node, as shown by --dry-run',
-    }),
+    lineage: option(text, { help: 'lineage to discard on this node, as shown by --dry-run' }),
     ...nodeSelectionFlags,
-    ...pick('peer-addr'),
+    ...reword({
+      'peer-addr': 'peer address of the node, if its identity file is missing or damaged',
+    }),
     ...tls,
   },
   examples: [

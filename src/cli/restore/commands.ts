@@ -2,26 +2,15 @@ import { duration, matching, text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Command } from '../command.ts';
-import { nodeSelectionFlags, readingKeys, store, tls } from '../common-flags.ts';
+import { nodeSelectionFlags, readingKeys, store, timeout, tls } from '../common-flags.ts';
 import { momentFlags } from '../snapshot/moment-flags.ts';
 
-const word = {
-  yes: option(toggle, { group: 'Output', help: 'skip the confirmation; requires --lineage' }),
-  lineage: option(text, {
-    group: 'Cluster',
-    help: 'lineage whose later writes to discard, as shown by --dry-run',
-  }),
-  'dry-run': option(toggle, {
-    group: 'Output',
-    help: 'run all checks, show the plan and change nothing',
-  }),
-  timeout: option(duration(1), {
-    group: 'Output',
-    help: 'time to wait for the node to respond',
-    default: '3s',
-  }),
+const requestFlags = {
+  yes: option(toggle, { help: 'skip the confirmation; requires --lineage' }),
+  lineage: option(text, { help: 'lineage whose later writes to discard, as shown by --dry-run' }),
+  'dry-run': option(toggle, { help: 'run all checks, show the plan and change nothing' }),
+  timeout,
   wait: option(duration(1000), {
-    group: 'Output',
     help: 'time to follow the progress; the restore continues afterwards',
     default: '15m',
   }),
@@ -34,11 +23,10 @@ export const restoreCommands: readonly Command[] = [
     summary: 'roll back to a backup, or approve the restore of a lost cluster',
     flags: {
       'call-off': option(toggle, {
-        group: 'Cluster',
         help: 'cancel a restore request, or abandon a plan whose coordinator is gone',
       }),
       ...momentFlags,
-      ...word,
+      ...requestFlags,
       ...nodeSelectionFlags,
       ...store,
       ...readingKeys,
@@ -66,11 +54,10 @@ export const restoreCommands: readonly Command[] = [
     summary: 'rebuild a cluster that has permanently lost quorum',
     flags: {
       source: option(matching(/^\S+$/, 'this-node or a snapshot ID', 'this-node|ID'), {
-        group: 'Cluster',
         help: "source to rebuild from: this node's data or a snapshot",
         defaultNote: 'the most complete source',
       }),
-      ...word,
+      ...requestFlags,
       ...nodeSelectionFlags,
       ...store,
       ...readingKeys,

@@ -2,27 +2,29 @@ import { directory, file, integer, matching, text, toggle } from '../../config/k
 import { option } from '../../config/option.ts';
 import type { Argument, Command } from '../command.ts';
 import {
+  etcdBinaries,
   json,
   nodeSelectionFlags,
   ownEtcd,
   pick,
   readingKeys,
+  reword,
   store,
   tls,
 } from '../common-flags.ts';
 import { moment, momentFlags, time } from './moment-flags.ts';
 
 const retention = pick(
+  'Retention',
   'snapshot-keep-all',
   'snapshot-keep-hourly',
   'snapshot-keep-daily',
   'snapshot-keep-count',
 );
-const etcdBinaries = pick('etcd-bin-dir', 'etcd-cache-dir', 'etcd-version', 'etcd-releases-url');
+const { 'etcd-releases-url': _, ...localEtcd } = etcdBinaries;
 
-const yes = option(toggle, { group: 'Output', help: 'skip the confirmation' });
+const yes = option(toggle, { help: 'skip the confirmation' });
 const lineage = option(text, {
-  group: 'Snapshots',
   help: 'lineage to use',
   defaultNote: 'that of the running cluster',
 });
@@ -48,24 +50,25 @@ export const snapshotCommands: readonly Command[] = [
     summary: 'save a snapshot of the running cluster to the backup store or a file',
     flags: {
       to: option(matching(/^(file|s3|https):\/\/\P{Cc}+$/u, 'the URL of a backup store', 'URL'), {
-        group: 'Snapshots',
         help:
           'save to this backup store instead of the configured one; a file:// directory is ' +
           'created if its parent exists',
       }),
       output: option(file, {
-        group: 'Snapshots',
         help:
           'save to a plain file, as etcdctl does; a name that ends in .gz is compressed, and a ' +
           'directory gets a generated file name',
       }),
       'max-backups': option(integer(1, 1_000_000), {
-        group: 'Snapshots',
         help: 'with --output DIR: number of etcd-*.backup files to keep',
         defaultNote: 'all',
       }),
       ...store,
-      ...pick('snapshot-compression', 'snapshot-encryption'),
+      ...reword({
+        'snapshot-compression': 'compress the snapshot',
+        'snapshot-encryption':
+          'encrypt the snapshot; requires --ca-key or --snapshot-encryption-key-file',
+      }),
       ...readingKeys,
       ...retention,
       ...ownEtcd,
@@ -86,7 +89,6 @@ export const snapshotCommands: readonly Command[] = [
     summary: 'list the snapshots in the backup store, newest first',
     flags: {
       ranges: option(toggle, {
-        group: 'Output',
         help: 'list the ranges of time and revisions that can be restored',
       }),
       ...store,
@@ -108,7 +110,7 @@ export const snapshotCommands: readonly Command[] = [
     flags: {
       ...store,
       ...readingKeys,
-      ...pick('etcd-bin-dir', 'etcd-cache-dir', 'etcd-version'),
+      ...localEtcd,
       ...nodeSelectionFlags,
       json,
     },
@@ -120,9 +122,8 @@ export const snapshotCommands: readonly Command[] = [
     words: ['snapshot', 'get'],
     summary: 'download a snapshot as a file that etcdutl can restore',
     flags: {
-      output: option(file, { group: 'Snapshots', help: 'file to write; required' }),
+      output: option(file, { help: 'file to write; required' }),
       'as-stored': option(toggle, {
-        group: 'Snapshots',
         help: 'download the stored bytes without decompressing or decrypting them',
       }),
       ...momentFlags,
@@ -149,9 +150,8 @@ export const snapshotCommands: readonly Command[] = [
     words: ['snapshot', 'log'],
     summary: 'list key changes over time, using only the backup store',
     flags: {
-      prefix: option(text, { group: 'Snapshots', help: 'show only keys with this prefix' }),
+      prefix: option(text, { help: 'show only keys with this prefix' }),
       since: option(time, {
-        group: 'Snapshots',
         help: 'start time: a timestamp, or an age such as 1h',
         defaultNote: 'the newest snapshot',
       }),
@@ -185,15 +185,11 @@ export const snapshotCommands: readonly Command[] = [
     summary: 'read one key from the backup store, without a cluster restore',
     flags: {
       at: option(moment, {
-        group: 'Snapshots',
         help: 'point in time to read: a revision, a timestamp, or an age such as 10m',
         defaultNote: 'the last time the key existed',
       }),
-      output: option(file, { group: 'Snapshots', help: 'write the value to this new file' }),
-      put: option(toggle, {
-        group: 'Snapshots',
-        help: 'write the key to the running cluster, unless it exists there',
-      }),
+      output: option(file, { help: 'write the value to this new file' }),
+      put: option(toggle, { help: 'write the key to the running cluster, unless it exists there' }),
       lineage,
       ...store,
       ...readingKeys,
@@ -213,15 +209,13 @@ export const snapshotCommands: readonly Command[] = [
     words: ['snapshot', 'verify'],
     summary: 'verify the integrity of snapshots, or restore-test them with --restore',
     flags: {
-      all: option(toggle, { group: 'Snapshots', help: 'verify all snapshots' }),
+      all: option(toggle, { help: 'verify all snapshots' }),
       restore: option(toggle, {
-        group: 'Snapshots',
         help:
           'restore into a temporary etcd, compare the keys, and record the result in the ' +
           'backup store',
       }),
       'work-dir': option(directory, {
-        group: 'Snapshots',
         help: 'working directory, with free space for twice the database size',
         defaultNote: "the system's temporary directory",
       }),
@@ -258,11 +252,9 @@ export const snapshotCommands: readonly Command[] = [
     summary: 'delete the snapshots of a lineage that the retention policy does not keep',
     flags: {
       'dry-run': option(toggle, {
-        group: 'Snapshots',
         help: 'show why each snapshot is kept or deleted, and delete nothing',
       }),
       force: option(toggle, {
-        group: 'Snapshots',
         help:
           'prune even if that deletes most of the snapshots that the previous retention policy ' +
           'keeps',
@@ -282,7 +274,6 @@ export const snapshotCommands: readonly Command[] = [
     summary: 'delete snapshots by ID',
     flags: {
       force: option(toggle, {
-        group: 'Snapshots',
         help: 'allow deleting the newest snapshot of a lineage, and the newest restore-tested one',
       }),
       yes,
@@ -304,27 +295,23 @@ export const snapshotCommands: readonly Command[] = [
     summary: 'restore a snapshot into the data directory of a stopped node',
     flags: {
       'initial-cluster': option(memberPairs, {
-        group: 'Cluster',
         help: 'all members, if several nodes restore the same snapshot',
         defaultNote: 'only this node; others can join later',
       }),
       'initial-cluster-token': option(clusterToken, {
-        group: 'Cluster',
         help: 'cluster token; must be new, and the same on all of these nodes',
         defaultNote: 'random',
       }),
       lineage: option(text, {
-        group: 'Cluster',
         help: 'lineage whose later writes to discard, if other members may have them',
       }),
       yes: option(toggle, {
-        group: 'Output',
         help: 'skip the confirmation; requires --lineage if other members may have newer data',
       }),
       ...momentFlags,
-      ...pick('name', 'data-dir', 'state-dir', 'host', 'client-addr', 'peer-addr'),
+      ...pick('Node', 'name', 'host', 'client-addr', 'peer-addr'),
       ...tls,
-      ...pick('required-cluster-size', 'bootstrap-addrs'),
+      ...pick('Cluster', 'required-cluster-size', 'bootstrap-addrs'),
       ...store,
       ...readingKeys,
       ...etcdBinaries,

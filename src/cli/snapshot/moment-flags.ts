@@ -32,11 +32,9 @@ export const moment: Kind<GivenTime | { readonly revision: number }> = {
 /** Flags that select a point in time. */
 export const momentFlags = {
   'to-revision': option(integer(1, Number.MAX_SAFE_INTEGER), {
-    group: 'Snapshots',
     help: 'point in time to restore: an etcd revision, which is included',
   }),
   'to-time': option(time, {
-    group: 'Snapshots',
     help: "point in time to restore: a timestamp by the nodes' clocks, or an age such as 10m",
   }),
 };

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
 import { commands } from '../../../src/cli/commands.ts';
-import { commandHelp, commandsAbout, firstHelp } from '../../../src/cli/help.ts';
+import { commonFlags } from '../../../src/cli/common-flags.ts';
+import { commandHelp, commandsAbout, firstHelp, groupsOf } from '../../../src/cli/help.ts';
+import { options } from '../../../src/config/options.ts';
 
 test('the example flag for variables and config keys belongs to the command', () => {
   const shown = commands.flatMap(({ words, flags, ...more }) => {
     const [, name] =
-      /key of the --config file:\s+--([a-z0-9-]+)/.exec(commandHelp({ words, flags, ...more })) ??
-      [];
+      /--config\s+file:\s+--([a-z0-9-]+)/.exec(commandHelp({ words, flags, ...more })) ?? [];
     return name === undefined ? [] : [{ words: words.join(' '), name, isKnown: name in flags }];
   });
   expect(shown.length).toBeGreaterThan(5);
@@ -25,4 +26,33 @@ test('the top-level help fits on one screen and lists every command', () => {
     return about;
   });
   expect(new Set(all)).toEqual(new Set(commands));
+});
+
+function flagsOf(name: string) {
+  return { ...commands.find(({ words }) => words.join(' ') === name)?.flags, ...commonFlags };
+}
+
+test.each([
+  ['simulate', ['Options', 'Global options']],
+  ['inspect', ['Options', 'Node selection', 'Remote node', 'Global options']],
+  ['snapshot delete', ['Options', 'Backup store', 'Node selection', 'Global options']],
+])('the help of %s lists its own flags first and shared ones by purpose', (name, headings) => {
+  expect(groupsOf(flagsOf(name)).map(([heading]) => heading)).toEqual(headings);
+});
+
+test('a node option is described for the command that reuses it', () => {
+  const texts = ['run', 'gossip-key derive', 'snapshot list', 'etcd user-add'].map(
+    (name) => flagsOf(name)['ca-key']?.help,
+  );
+  expect(new Set(texts).size).toBe(texts.length);
+});
+
+test('a flag under a shared heading has the same description in every command', () => {
+  const shared = commands
+    .filter(({ flags }) => flags !== options)
+    .flatMap(({ flags }) => Object.entries(flags))
+    .filter(([, { group }]) => group !== undefined);
+  const places = shared.map(([name, { group }]) => `${group} ${name}`);
+  const texts = shared.map(([name, { group, help }]) => `${group} ${name} ${help}`);
+  expect(new Set(texts).size).toBe(new Set(places).size);
 });

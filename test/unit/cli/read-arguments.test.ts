@@ -59,7 +59,7 @@ describe('forms of a flag', () => {
   });
 
   test('a switch can take an optional keyword', () => {
-    const flags = { wait: option(toggleWith('healthy'), { group: 'Output', help: '' }) };
+    const flags = { wait: option(toggleWith('healthy'), { help: '' }) };
     const told = (...args: string[]) => {
       const { given, positionals } = readArguments(args, flags);
       return [...given.map(({ text }) => text), ...positionals];
