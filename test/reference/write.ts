@@ -2,5 +2,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectFolder } from '../architecture/project-files.ts';
 import { referenceFile, referenceText } from './e2db-reference.ts';
+import { referencePages } from './pages.ts';
 
-writeFileSync(join(projectFolder, referenceFile), referenceText());
+for (const [path, render] of Object.entries({
+  ...referencePages,
+  [referenceFile]: referenceText,
+})) {
+  writeFileSync(join(projectFolder, path), render());
+}
