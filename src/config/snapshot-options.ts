@@ -1,6 +1,7 @@
 import * as kinds from './kinds.ts';
 import { option } from './option.ts';
 
+/** Only a rough check. `checkSnapshots` reports the clearer errors from `parseStoreUrl`. */
 const storeUrl = kinds.matching(
   /^(file|s3|azblob|gs|https):\/\/\P{Cc}*$/u,
   'a URL that begins with file://, s3://, azblob://, gs:// or https://',
