@@ -5,56 +5,58 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { healthOf, type Judged } from '../../node/reports/health.ts';
 import { countOf, formatAge } from '../output/amounts.ts';
 
-type Told = Pick<StatusReport, 'cluster' | 'etcd' | 'members' | 'pause' | 'peers' | 'quorum'>;
+type ClusterView = Pick<
+  StatusReport,
+  'cluster' | 'etcd' | 'members' | 'pause' | 'peers' | 'quorum'
+>;
 
 /**
  * Returns the verdict line, such as `Cluster 8e9e05c52164694d — degraded (2 of 3 voters healthy)`.
  * It also mentions a pause.
  */
-export function headline(report: Told & Judged & Pick<StatusReport, 'warnings'>): string {
+export function headline(report: ClusterView & Judged & Pick<StatusReport, 'warnings'>): string {
   const [first = '', ...rest] = clusterInWords(report);
   const status = report.cluster.id === null ? '' : ` — ${statusInWords(report)}`;
   const { length } = report.warnings;
   const warnings = length === 0 ? '' : `, ${countOf(length, 'warning')}`;
-  return `${first.toUpperCase()}${rest.join('')}${status}${orderInWords(report)}${pauseInWords(report)}${warnings}`;
+  return `${first.toUpperCase()}${rest.join('')}${status}${describeResize(report)}${pauseInWords(report)}${warnings}`;
 }
 
-/** `, on its way to 5 members` */
-function orderInWords({ cluster: { wantedSize }, members }: Told): string {
+/** `, resizing to 5 members` */
+function describeResize({ cluster: { wantedSize }, members }: ClusterView): string {
   // The record is updated shortly after the size is reached.
   const isReached = members.length === wantedSize && members.every(({ learner }) => !learner);
   return wantedSize === undefined || isReached
     ? ''
-    : `, on its way to ${countOf(wantedSize, 'member')}`;
+    : `, resizing to ${countOf(wantedSize, 'member')}`;
 }
 
 /** `, paused for another 1h59m by ann@db1 (moving racks)` */
-function pauseInWords({ pause }: Told): string {
+function pauseInWords({ pause }: ClusterView): string {
   if (!pause) return '';
   return `, paused${howLong(pause, formatAge)} ${byWhom(pause)}`;
 }
 
 /** Names the cluster, as in `cluster 8e9e05c52164694d`. A non-member names those that it sees. */
-export function clusterInWords({ cluster, peers }: Told): string {
+export function clusterInWords({ cluster, peers }: ClusterView): string {
   if (cluster.id !== null) return `cluster ${cluster.id}`;
   const seen = peers.filter(runsWithQuorum).flatMap(({ clusterId }) => clusterId ?? []);
   const ids = [...new Set(seen)];
-  if (ids.length > 0) return `cluster ${joinWithAnd(ids)} runs, and this node is not a member yet`;
+  if (ids.length > 0)
+    return `cluster ${joinWithAnd(ids)} is running, but this node is not a member yet`;
   const withData = peers.filter(({ data, clusterId }) => data === 'readable' && clusterId !== null);
   return withData.length === 0
-    ? `no cluster yet (of ${cluster.requiredSize})`
+    ? `no cluster yet (size ${cluster.requiredSize})`
     : `the cluster of ${joinWithAnd(withData.map(({ name }) => name))} has no quorum, and this node has no data`;
 }
 
-/**
- * `degraded (2 of 3 voters healthy; n3 silent for 4m)`, or `(2 voters of the 3 that are required)`
- */
-function statusInWords(report: Told & Judged): string {
-  const silent = report.members.flatMap(({ name, peerUrl, silentMs }) =>
-    silentMs === null ? [] : [`${name || peerUrl} silent for ${formatAge(silentMs)}`],
+/** `degraded (2 of 3 voters healthy; n3 unreachable for 4m)` */
+function statusInWords(report: ClusterView & Judged): string {
+  const unreachable = report.members.flatMap(({ name, peerUrl, silentMs }) =>
+    silentMs === null ? [] : [`${name || peerUrl} unreachable for ${formatAge(silentMs)}`],
   );
   const { verdict, count } = clusterHealth(report);
-  return `${verdict} (${[count, ...silent].join('; ')})`;
+  return `${verdict} (${[count, ...unreachable].join('; ')})`;
 }
 
 interface ClusterHealth {
@@ -62,7 +64,7 @@ interface ClusterHealth {
   readonly count: string;
 }
 
-function clusterHealth(report: Told & Judged): ClusterHealth {
+function clusterHealth(report: ClusterView & Judged): ClusterHealth {
   const { cluster, etcd, members, quorum } = report;
   const voters = members.filter(({ learner }) => !learner);
   const { requiredSize, wantedSize = requiredSize } = cluster;
@@ -72,39 +74,35 @@ function clusterHealth(report: Told & Judged): ClusterHealth {
     return { verdict: 'health unknown', count: 'e2d lacks credentials for etcd' };
   }
   if (voters.length === 0) {
-    return { verdict: lost ?? 'has quorum', count: 'who its voters are cannot be asked' };
+    return { verdict: lost ?? 'has quorum', count: 'member list unavailable' };
   }
   const answering = voters.filter(({ health }) => health === 'healthy' || health === 'leaderless');
   if (lost !== null) {
-    return { verdict: lost, count: `${answering.length} of ${wanted} voters answer` };
+    return { verdict: lost, count: `${answering.length} of ${wanted} voters reachable` };
   }
   const healthy = voters.filter(({ health }) => health === 'healthy').length;
   const count = `${healthy} of ${wanted} voters healthy`;
   // For clients, these alarms are as serious as a loss of quorum.
-  if (etcd.alarms?.includes('corrupt')) return { verdict: 'corrupt, and takes no writes', count };
-  if (etcd.alarms?.includes('nospace')) return { verdict: 'full, and takes no writes', count };
+  if (etcd.alarms?.includes('corrupt')) return { verdict: 'corrupt, rejecting writes', count };
+  if (etcd.alarms?.includes('nospace')) return { verdict: 'full, rejecting writes', count };
   if (voters.length === wanted) {
     return { verdict: healthOf(report) === 'well' ? 'healthy' : 'degraded', count };
   }
-  const ill = healthy === voters.length ? '' : `, ${healthy} of them healthy`;
-  const missing = `${voters.length} voters of the ${wanted} that are required${ill}`;
+  const ill = healthy === voters.length ? '' : `, ${healthy} healthy`;
+  const missing = `${voters.length} of ${wanted} required voters${ill}`;
   return { verdict: 'degraded', count: missing };
 }
 
 /**
  * Describes a lost or unknown quorum. Returns null if this node's etcd or a peer reports quorum.
  */
-function quorumStatus({ state, witnesses }: Told['quorum']): string | null {
+function quorumStatus({ state, witnesses }: ClusterView['quorum']): string | null {
   if (state === 'held' || witnesses.length > 0) return null;
-  return state === 'lost' ? 'without quorum' : 'quorum unknown';
+  return state === 'lost' ? 'quorum lost' : 'quorum unknown';
 }
 
 /** Returns `held for 5m`, or the peers that report quorum if the local etcd cannot tell. */
-export function describeQuorum({ quorum: { state, sinceMs, witnesses } }: Told): string {
-  if (witnesses.length > 0) return `held, as ${joinWithAnd(witnesses)} ${says(witnesses)}`;
+export function describeQuorum({ quorum: { state, sinceMs, witnesses } }: ClusterView): string {
+  if (witnesses.length > 0) return `held, according to ${joinWithAnd(witnesses)}`;
   return sinceMs === null ? state : `${state} for ${formatAge(sinceMs)}`;
-}
-
-function says({ length }: readonly string[]): string {
-  return length === 1 ? 'says' : 'say';
 }

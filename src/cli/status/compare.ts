@@ -15,7 +15,7 @@ export function renderComparison(comparison: MemberComparison): string {
 /** Renders only whether the members agree, and any differences. */
 export function renderVerdict({ members, differences, revision }: MemberComparison): string {
   return differences.length === 0
-    ? `All ${members.length} members agree, at revision ${revision}.\n`
+    ? `All ${members.length} members agree at revision ${revision}.\n`
     : differences.map((sentence) => `Difference: ${sentence}.\n`).join('');
 }
 

@@ -31,9 +31,9 @@ async function write(path: string, text: string): Promise<void> {
     await writeFileAtomically(path, text);
     await chmod(path, 0o644);
   } catch (cause) {
-    throw new E2dError(`The metrics cannot be written to ${path} (${textOf(cause)}).`, {
+    throw new E2dError(`Cannot write the metrics to ${path} (${textOf(cause)}).`, {
       code: 'E2D_OUTPUT_FILE',
-      remedy: 'Name a file in a folder that this user can write to.',
+      remedy: 'Choose a file in a directory that this user can write to.',
       cause,
     });
   }

@@ -1,43 +1,49 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { adviceText } from '../../../machines/remedy.ts';
-import { withoutRegions } from '../../../machines/state-path.ts';
-import type {
-  CrashReport,
-  PeerReport,
-  QuotaUsageReport,
-  ReasonReport,
-  StatusReport,
-  WaitReport,
-} from '../../../machines/status-report.ts';
+import type { PeerReport, StatusReport, WaitReport } from '../../../machines/status-report.ts';
 import { sanitizeLines } from '../../errors/shown.ts';
-import { verdictOf } from '../../node/reports/health.ts';
-import { pathText } from '../../node/reports/path-text.ts';
+import { nothingToDo, verdictOf } from '../../node/reports/health.ts';
 import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
-import { snapshotLines } from '../snapshot/outlook.ts';
-import { describeQuorum, headline } from './cluster-words.ts';
+import { headline } from './cluster-words.ts';
+import { detailLines, factLines, withRule } from './facts.ts';
 
-/** Renders the status: a one-line verdict, then the reasons, the members and the next step. */
+/** Renders one screen: the verdict, the members, labelled facts, and what needs attention. */
 export function renderStatus(report: StatusReport, screen = ownScreen()): string {
-  const blocks = [
-    [headline(report), ...nodeLines(report)],
-    memberLines(report),
-    peerLines(report.peers),
-    snapshotLines(report),
-    outlookLines(report),
-    warningLines(report),
-  ];
+  const peers = peerLines(report.peers.filter((peer) => !isCoveredByMembers(peer, report)));
+  return renderPage(report, [peers, factLines(report)], screen);
+}
+
+/** Also shows all peers, the node's state, and the details of snapshots and certificates. */
+export function renderVerboseStatus(report: StatusReport, screen = ownScreen()): string {
+  const blocks = [peerLines(report.peers), factLines(report), detailLines(report)];
+  return renderPage(report, blocks, screen);
+}
+
+function renderPage(
+  report: StatusReport,
+  middle: readonly (readonly string[])[],
+  screen: Pick<Screen, 'colour'>,
+): string {
+  const blocks = [[headline(report)], memberLines(report), ...middle, attentionLines(report)];
   const text = blocks.filter((lines) => lines.length > 0).map((lines) => lines.join('\n'));
   return painted(`${text.join('\n\n')}\n`, report, screen);
 }
 
+/** True if the member table already says what gossip says: the member is fine, or is down. */
+function isCoveredByMembers(peer: PeerReport, { members }: StatusReport): boolean {
+  const member = members.find(({ peerUrl }) => peerUrl === peer.peerUrl);
+  if (member === undefined) return false;
+  if (peer.liveness === 'failed' || peer.liveness === 'left') return member.health === 'unhealthy';
+  const isRunning = peer.liveness === 'alive' && peer.status === 'running';
+  return isRunning && peer.data === 'readable' && member.health !== 'unhealthy';
+}
+
 /** Renders only the verdict, the next step and warnings, for probes and scripts. */
 export function renderHealth(report: StatusReport, screen = ownScreen()): string {
-  const { waitingFor, next } = report;
-  const outlook = waitingFor === null ? [`Next: ${next}`] : waitLines(waitingFor);
-  const lines = [headline(report), ...outlook, ...warningLines(report)];
+  const lines = [headline(report), ...attentionLines(report)];
   return painted(`${lines.join('\n')}\n`, report, screen);
 }
 
@@ -60,62 +66,18 @@ function painted(text: string, report: StatusReport, { colour }: Pick<Screen, 'c
   return [styled(first, healthColours[verdictOf(report)], colour), ...others].join('\n');
 }
 
-/** Omits a warning that is already shown as the next step. */
-function warningLines({ warnings, waitingFor, next }: StatusReport): string[] {
-  return warnings
-    .filter((warning) => waitingFor !== null || !next.endsWith(warning))
-    .map((warning) => `Warning: ${warning}`);
+/** What the node waits for or does next, and the warnings. Empty if all is well. */
+function attentionLines(report: StatusReport): string[] {
+  const { waitingFor, warnings } = report;
+  const outlook = waitingFor === null ? nextLines(report) : waitLines(waitingFor);
+  return [...outlook, ...warnings.map((warning) => `Warning: ${warning}`)];
 }
 
-function nodeLines(report: StatusReport): string[] {
-  const { node, decision, etcd, leader, quorum } = report;
-  const path = node.path === null ? '' : `, by ${pathText(node)}`;
-  const place = node.address === undefined ? '' : ` at ${node.address}`;
-  const facts = [
-    etcd.version === null ? '' : ` ${etcd.version}`,
-    ` is ${etcdCondition(report)}`,
-    etcd.pid === null ? '' : `, pid ${etcd.pid}`,
-    etcd.memberId === null ? '' : `, member ${etcd.memberId}`,
-  ];
-  const isHeardOf = quorum.witnesses.length > 0;
-  // The old reason for starting etcd is irrelevant to a current outage.
-  const isPast = quorum.state === 'lost' && node.state.startsWith('active.running');
-  const leads = leader === null ? (isHeardOf ? '' : '; no leader is known') : `; ${leader} leads`;
-  return [
-    `Node ${node.name || etcd.clientUrl}${place} is ${inWords(node.state)} for ${formatAge(node.sinceMs)}${path}` +
-      ` (e2d ${node.version}, pid ${node.pid})`,
-    ...(decision === null || isPast ? [] : [`  because: ${withRule(decision)}`]),
-    `etcd${facts.join('')}`,
-    ...crashLines(etcd.crashes),
-    ...(etcd.room === null ? [] : [describeDatabaseSize(etcd.room)]),
-    `Quorum is ${describeQuorum(report)}${leads}`,
-  ];
-}
-
-/** The state `healthy` only means that etcd answers, which it also does without a leader. */
-function etcdCondition({ etcd, members, quorum }: StatusReport): string {
-  if (etcd.accessDenied) return 'running and denies e2d access';
-  if (etcd.state !== 'healthy') return etcd.state;
-  if (quorum.state === 'lost') return 'running without quorum';
-  const own = members.find(({ id }) => id === etcd.memberId);
-  return own === undefined || own.health === 'healthy' ? 'healthy' : 'running';
-}
-
-function crashLines(crashes: CrashReport | undefined): string[] {
-  if (!crashes?.last || crashes.recent === 0) return [];
-  const { total, last } = crashes;
-  return [`Last crash: ${formatAge(last.ageMs)} ago (${total} since e2d started). ${last.reason}`];
-}
-
-/** `Database: 25.0 MiB, of which 19.1 MiB are in use; it is full at 8.0 GiB` */
-function describeDatabaseSize({ sizeBytes, inUseBytes, quotaBytes }: QuotaUsageReport): string {
-  const [size, inUse, quota] = [sizeBytes, inUseBytes, quotaBytes].map(formatSize);
-  return `Database: ${size}, of which ${inUse} are in use; it is full at ${quota}`;
-}
-
-/** Returns the node's state without the parallel regions, which have their own lines. */
-function inWords(state: string): string {
-  return withoutRegions(state).replace(/^active\./, '');
+/** The next step may end by quoting a warning, which has its own line. */
+function nextLines({ next, warnings }: StatusReport): string[] {
+  if (next === nothingToDo) return [];
+  const quoted = warnings.map((warning) => `: ${warning}`).find((end) => next.endsWith(end));
+  return [`Next: ${quoted === undefined ? next : next.slice(0, -quoted.length)}`];
 }
 
 /**
@@ -142,7 +104,7 @@ export function memberLines({
   const spare = ['DB SIZE', 'REVISION', 'LAG', 'ADDRESS'];
   if (rows.length === 0) return [];
   const isOld = membersAgeMs !== null && membersAgeMs >= 10_000;
-  const age = isOld ? [`(as the members were ${formatAge(membersAgeMs)} ago)`] : [];
+  const age = isOld ? [`(checked ${formatAge(membersAgeMs)} ago)`] : [];
   return [...table(header, rows, spare), ...age];
 }
 
@@ -152,20 +114,12 @@ export function memberLines({
  */
 export function peerLines(peers: readonly PeerReport[]): string[] {
   const rows = peers.map(({ name, liveness, status, data, peerUrl }) => {
-    const isHere = liveness === 'alive' || liveness === 'suspect';
-    const said = [status, data].map((word) => (isHere ? word : `was ${word}`));
-    return [name, liveness, ...said, peerUrl];
+    const isReachable = liveness === 'alive' || liveness === 'suspect';
+    const reported = [status, data].map((word) => (isReachable ? word : `was ${word}`));
+    return [name, liveness, ...reported, peerUrl];
   });
   const header = ['PEER', 'GOSSIP', 'STATUS', 'DATA', 'ADDRESS'];
   return rows.length === 0 ? [] : table(header, rows, ['ADDRESS', 'DATA']);
-}
-
-function outlookLines({ waitingFor, next, safeToStopOne }: StatusReport): string[] {
-  const answer = safeToStopOne.safe ? 'Yes' : 'No';
-  return [
-    ...(waitingFor === null ? [`Next: ${next}`] : waitLines(waitingFor)),
-    `Safe to stop one more member? ${answer}: ${safeToStopOne.reason}`,
-  ];
 }
 
 /** Describes what the node is waiting for. This replaces the next step, which it blocks. */
@@ -175,10 +129,6 @@ function waitLines(wait: WaitReport): string[] {
     `Waiting: ${withRule({ rule: wait.rule, reason: wait.sentence })}`,
     ...(advice === null ? [] : [`  What to do: ${advice}`]),
   ];
-}
-
-function withRule({ rule, reason }: ReasonReport): string {
-  return rule === null ? reason : `${reason} (rule ${rule})`;
 }
 
 function known<T>(value: T | null, show: (value: T) => string): string {

@@ -12,18 +12,19 @@ import { helpOf, isOn } from '../own-flags.ts';
 import { presentError } from '../present-error.ts';
 import { headline } from './cluster-words.ts';
 import { renderComparison, renderVerdict } from './compare.ts';
-import { renderHealth, renderStatus } from './render.ts';
+import { renderHealth, renderStatus, renderVerboseStatus } from './render.ts';
 import { watchCluster } from './watch-cluster.ts';
 
 /** The comparison is slow, because every member hashes its keys. */
 const comparisonMs = 15_000;
-const waitMs = { atMost: 300_000, betweenLooks: 500 };
+const waitMs = { atMost: 300_000, betweenChecks: 500 };
 
 export async function run(invocation: Invocation): Promise<number> {
   const judging = ['check', 'wait', 'cluster', 'watch'].filter((name) => isOn(name, invocation));
   if (judging.length === 0) {
     const { node, timeoutMs } = await askedNode(invocation);
-    show(await askStatus(node, { timeoutMs }), invocation, renderStatus);
+    const render = isVerbose(invocation) ? renderVerboseStatus : renderStatus;
+    show(await askStatus(node, { timeoutMs }), invocation, render);
     return 0;
   }
   const isOfCluster = judging.includes('cluster') || judging.includes('watch');
@@ -34,16 +35,19 @@ export async function run(invocation: Invocation): Promise<number> {
   } catch (problem) {
     // Exit code 1 tells a probe that the node serves, but this node could not even be queried.
     if (problem instanceof E2dError && problem.exit !== 1) throw problem;
-    const verbose = invocation.flags.given.some(({ option }) => option === 'verbose');
-    invocation.terminal.err(presentError(problem, { verbose }));
+    invocation.terminal.err(presentError(problem, { verbose: isVerbose(invocation) }));
     return exitOf.down;
   }
+}
+
+function isVerbose({ flags }: Invocation): boolean {
+  return flags.given.some(({ option, text }) => option === 'verbose' && text !== 'false');
 }
 
 function notTogether(names: readonly string[], { command }: Invocation): E2dError {
   const flags = names.map((name) => `--${name}`).join(' and ');
   return badConfig(
-    { problems: [`${flags} are not given together.`], warnings: [] },
+    { problems: [`${flags} cannot be used together.`], warnings: [] },
     helpOf(command),
   );
 }
@@ -80,7 +84,7 @@ async function judge(invocation: Invocation): Promise<number> {
     const lines = found instanceof E2dError ? [found.message] : [headline(found), found.next];
     if (exit !== told) terminal.err(`Waiting: ${lines.join('\n  next: ')}\n`);
     told = exit;
-    await pause(waitMs.betweenLooks);
+    await pause(waitMs.betweenChecks);
   }
 }
 

@@ -7,7 +7,7 @@ import { mayAnswerLater } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { renderVerdict } from './compare.ts';
 
-const betweenLooksMs = 1_000;
+const betweenChecksMs = 1_000;
 /** Members learn of an election at different times, so a difference must persist. */
 const checksBeforeSplit = 3;
 
@@ -26,7 +26,7 @@ export async function watchCluster(invocation: Invocation): Promise<number> {
       invocation.terminal.out(renderVerdict(found));
       return 1;
     }
-    await pause(betweenLooksMs);
+    await pause(betweenChecksMs);
   }
 }
 

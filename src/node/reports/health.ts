@@ -35,3 +35,6 @@ export function verdictOf(report: Judged & Pick<StatusReport, 'warnings'>): Heal
   const health = healthOf(report);
   return health === 'well' && report.warnings.length > 0 ? 'degraded' : health;
 }
+
+/** The next step of a healthy cluster in which nothing is in progress. */
+export const nothingToDo = 'nothing to do';

@@ -13,7 +13,7 @@ import { snapshotWarnings, wholeSeconds } from '../../backup/reports/snapshot-st
 import { namesOf } from '../../membership/member-reports.ts';
 import type { PendingTimer } from '../../runtime/driver.ts';
 import { credentialsWarning } from './causes.ts';
-import { type Judged, verdictOf } from './health.ts';
+import { type Judged, nothingToDo, verdictOf } from './health.ts';
 import { keptWarning } from './kept-warning.ts';
 
 /** The rest of the report, which the outlook must not contradict. */
@@ -44,7 +44,7 @@ export function outlookOf(snapshot: NodeSnapshot, reported: Reported): string {
     pendingRestartsOutlook(snapshot) ??
     warned(reported) ??
     firstProbeOutlook(snapshot) ??
-    (verdictOf(reported) === 'well' ? 'nothing: all is as it should be' : unsettled(reported))
+    (verdictOf(reported) === 'well' ? nothingToDo : unsettled(reported))
   );
 }
 
@@ -63,22 +63,23 @@ function shutdownOutlook(snapshot: NodeSnapshot): string | null {
       return 'stop etcd on this node, because new machines took over its cluster (rule S29)';
     }
     return snapshot.context.successor === null
-      ? 'end the etcd of this node: the data of one member is on two machines (rule S22)'
-      : 'end the etcd of this node, whose cluster another one has replaced, and look at that one (rule S15)';
+      ? "stop etcd on this node, because two machines have the same member's data (rule S22)"
+      : 'stop etcd on this node, because its cluster was replaced, and check the new cluster ' +
+          '(rule S15)';
   }
   if (!snapshot.matches('stopping')) return null;
   if (snapshot.matches({ stopping: 'backingUp' })) {
-    return 'take a last snapshot, and then end etcd and e2d, as it was asked to (rule S16)';
+    return 'take a final snapshot, then stop etcd and e2d as requested (rule S16)';
   }
   if (snapshot.matches({ stopping: 'storingChanges' })) {
-    return 'store the last changes, and then end etcd and e2d, as it was asked to (rule S16)';
+    return 'back up the latest changes, then stop etcd and e2d as requested (rule S16)';
   }
   if (snapshot.matches({ stopping: 'recordingShutdown' })) {
     return 'store the last writes and the shutdown record, and then exit (rule S29)';
   }
   return snapshot.context.settings.keepEtcdOnExit
-    ? 'end e2d, as it was asked to; an etcd that runs here goes on (rule S16)'
-    : 'end etcd, and then e2d, as it was asked to (rule S16)';
+    ? 'stop e2d as requested, and leave etcd running (rule S16)'
+    : 'stop etcd and then e2d, as requested (rule S16)';
 }
 
 function ownWait({ waitingFor }: Reported): string | null {
@@ -97,17 +98,19 @@ function ownStart(snapshot: NodeSnapshot, { installing }: Reported): string | nu
   if (snapshot.hasTag('serving')) return null;
   const restoring = stepOfRestore(snapshot);
   if (restoring !== null) return restoring;
-  return installing === null ? 'get etcd to serve' : `install etcd, and start it (${installing})`;
+  return installing === null
+    ? 'bring etcd into service'
+    : `install etcd, and start it (${installing})`;
 }
 
 /** Describes the progress of a restore that this node takes part in. */
 function stepOfRestore(snapshot: NodeSnapshot): string | null {
   if (!snapshot.matches({ active: 'restoringFromSnapshot' })) return null;
   const state = statePath(snapshot.value).replace(/^active\./, '');
-  const [step = 'The nodes agree on it.'] = stepsIn([state]);
+  const [step = 'Waiting for the nodes to agree.'] = stepsIn([state]);
   const { choice, identity } = snapshot.context;
   const id = choice?.id ?? identity.plan?.plan.snapshot?.id;
-  return `go on with the restore${id === undefined ? '' : ` of ${id}`}: ${step.replace(/\.$/, '')}`;
+  return `continue the restore${id === undefined ? '' : ` of ${id}`}: ${step.replace(/\.$/, '')}`;
 }
 
 /**
@@ -118,17 +121,18 @@ function fullDatabaseOutlook(snapshot: NodeSnapshot): string | null {
   const { space } = snapshot.context;
   if (!writesAreRefused(snapshot.context)) return null;
   const held =
-    space?.kind === 'refused' ? `; the last attempt had to wait: ${space.refusal.sentence}` : '';
+    space?.kind === 'refused' ? `. The last attempt was postponed: ${space.refusal.sentence}` : '';
   const stuck = snapshot.context.peers.filter(isStuck);
   return stuck.length > 0
-    ? `nothing by itself: etcd refuses writes for lack of room, and a person is needed at ${namesOf(stuck)}: "e2d status" there says what for`
-    : `e2d makes room in the database, and etcd refuses writes until then${held}`;
+    ? 'the database is full, so etcd rejects writes. An operator is needed on ' +
+        `${namesOf(stuck)}. Run "e2d status" there for details`
+    : `free space in the database. etcd rejects writes until then${held}`;
 }
 
 /** S14: while the cluster is paused, e2d leaves all member problems to the operator. */
 function endOfPause({ context }: NodeSnapshot): string | null {
   return pauseSeen(context)
-    ? 'nothing by itself while the cluster is paused; "e2d cluster resume" ends that'
+    ? 'nothing while the cluster is paused. Run "e2d cluster resume" to end the pause'
     : null;
 }
 
@@ -138,20 +142,22 @@ function changeOfMembers({ context }: NodeSnapshot, { members }: Reported): stri
   const suspicion = suspicions.find(({ ground }) => ground === 'gone') ?? suspicions[0];
   if (suspicion === undefined) return null;
   const kept = keptWarning(context);
-  if (kept !== null) return `nothing by itself: ${kept} (rule S11)`;
+  if (kept !== null) return `no automatic action: ${kept} (rule S11)`;
   const { memberId, ground, sinceMs, lastMs } = suspicion;
   const { healthCheckTimeoutMs, learnerTimeoutMs } = settings.policy;
   const name = namesOf(members.filter(({ id }) => id === memberId));
   const left = (timeoutMs: number) => wholeSeconds(Math.max(0, timeoutMs - (lastMs - sinceMs)));
   return ground === 'gone'
-    ? `wait for ${name}: start it, or e2d on a new machine, which takes its place in ${left(healthCheckTimeoutMs)} (rule S11)`
-    : `wait for ${name}, which is new and gets its vote once it has caught up: it has ${left(learnerTimeoutMs)} left (rule S13)`;
+    ? `wait for ${name}. Start it, or start e2d on a new machine, which can replace it in ` +
+        `${left(healthCheckTimeoutMs)} (rule S11)`
+    : `wait for the learner ${name} to catch up, then promote it. It has ` +
+        `${left(learnerTimeoutMs)} left (rule S13)`;
 }
 
 function stuckPeersOutlook({ context }: NodeSnapshot): string | null {
   const stuck = context.peers.filter(isStuck);
   if (stuck.length === 0) return null;
-  return `nothing by itself: a person is needed at ${namesOf(stuck)}: "e2d status" there says what for`;
+  return `an operator is needed on ${namesOf(stuck)}. Run "e2d status" there for details`;
 }
 
 export function isStuck({ liveness, needsOperator }: Peer): boolean {
@@ -161,7 +167,7 @@ export function isStuck({ liveness, needsOperator }: Peer): boolean {
 function missingE2d({ untended }: Reported): string | null {
   return untended.length === 0
     ? null
-    : `nothing by itself: start e2d beside ${namesOf(untended)}, or give it the gossip key of this node`;
+    : `an operator must start e2d on ${namesOf(untended)}, or give it this node's gossip key`;
 }
 
 function silentMembers({ context }: NodeSnapshot, { members, etcd }: Reported): string | null {
@@ -172,15 +178,18 @@ function silentMembers({ context }: NodeSnapshot, { members, etcd }: Reported): 
     alive.some((peer) => isNodeOfReportedMember(peer, member)),
   );
   return tended.length === 0
-    ? `wait for ${namesOf(silent)} to come back, where neither etcd nor e2d answers: start them again`
-    : `wait for ${namesOf(tended)} to answer: the e2d on that machine sees to its etcd`;
+    ? `wait for ${namesOf(silent)}, where etcd and e2d are both unreachable. Start e2d there`
+    : `wait for etcd on ${namesOf(tended)} to respond. e2d is running there and handling this`;
 }
 
 /** Describes how the cluster reaches its desired size. Any eligible node joins automatically. */
 function missingMembersOutlook({ context }: NodeSnapshot, { members }: Reported): string | null {
   const wanted = seatsOf(context.identity);
   if (context.identity.wantedSize !== undefined && members.length > wanted) {
-    return `have ${members.length - wanted} of the ${members.length} members leave, one by one: an operator wants a cluster of ${wanted} (rule S25)`;
+    return (
+      `remove ${members.length - wanted} of the ${members.length} members, one at a time, to ` +
+      `reach the desired size of ${wanted} (rule S25)`
+    );
   }
   if (members.length === 0 || members.length >= wanted) return null;
   const seats = `the cluster has ${members.length} of its ${wanted} members`;
@@ -193,25 +202,31 @@ function missingMembersOutlook({ context }: NodeSnapshot, { members }: Reported)
   if (spare.length > 0) return `wait for ${namesOf(spare)} to join: ${seats}`;
   const [first] = sentAway;
   return first === undefined
-    ? `nothing by itself: ${seats}; start e2d on another machine, and it joins`
-    : `nothing by itself: ${seats}, and ${namesOf(sentAway)} ${sentAway.length === 1 ? 'was' : 'were'} told to leave; start e2d on another machine, or run "e2d node return ${first.name}"`;
+    ? `${seats}. Start e2d on another machine, and it joins automatically`
+    : `${seats}, and ${namesOf(sentAway)} ${sentAway.length === 1 ? 'was' : 'were'} removed by ` +
+        `request. Start e2d on another machine, or run "e2d node return ${first.name}"`;
 }
 
 /** Describes the pending restarts for cluster-wide settings that an operator requested. */
 function pendingRestartsOutlook({ context }: NodeSnapshot): string | null {
   const { left = [], refusedBy = [], obstacle } = restartsUnderWay(context) ?? {};
   if (refusedBy.length > 0) {
-    return `nothing by itself: etcd does not start with what was ordered on ${refusedBy.join(', ')}${obstacle === undefined ? '' : ` (${obstacle.replace(/\.$/, '')})`}. Repeat or withdraw the request, as the warning below describes`;
+    return (
+      `etcd on ${refusedBy.join(', ')} does not start with the desired ` +
+      `settings${obstacle === undefined ? '' : ` (${obstacle.replace(/\.$/, '')})`}. Repeat or ` +
+      'withdraw the request, as the warning below describes'
+    );
   }
   return left.length === 0
     ? null
-    : `restart etcd on ${left.join(', ')}, one at a time, by an operator's order (rule S14)${obstacle === undefined ? '' : `; for now ${obstacle}`}`;
+    : `restart etcd on ${left.join(', ')}, one at a time, as requested (rule ` +
+        `S14)${obstacle === undefined ? '' : `. Currently blocked: ${obstacle}`}`;
 }
 
 /** An e2d that has just adopted a running etcd knows nothing about the other members yet. */
 function firstProbeOutlook({ context }: NodeSnapshot): string | null {
   return context.observation === null
-    ? 'look at the members of the cluster, which is not done yet: ask again in a moment'
+    ? "check the cluster's members for the first time. Try again in a few seconds"
     : null;
 }
 
@@ -220,8 +235,8 @@ function warned({ warnings, snapshots, timers }: Reported): string | null {
   if (gravest === undefined) return null;
   const isOfSnapshots = gravest === snapshotWarnings(snapshots)[0];
   if (!isOfSnapshots || snapshots?.failures === 0)
-    return `nothing by itself, but look at this: ${gravest}`;
+    return `an operator should check the warning: ${gravest}`;
   const retry = timers.find(({ id }) => id === 'snapshotRetry');
   const due = retry === undefined ? '' : ` in ${wholeSeconds(retry.leftMs)}`;
-  return `try the snapshot again${due}: ${gravest}`;
+  return `retry the snapshot${due}: ${gravest}`;
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { SnapshotReport, StatusReport } from '../../../../machines/status-report.ts';
-import { snapshotLines } from '../../../../src/cli/snapshot/outlook.ts';
-import { renderStatus } from '../../../../src/cli/status/render.ts';
+import { backupSentence, snapshotLines } from '../../../../src/cli/snapshot/outlook.ts';
+import { renderStatus, renderVerboseStatus } from '../../../../src/cli/status/render.ts';
 import { isStatusReport } from '../../../../src/cli/status/report-shape.ts';
 import { degraded, surveying } from '../status-example.ts';
 
@@ -9,43 +9,38 @@ describe('the rendered report', () => {
   test('of a cluster that replaces a member', () => {
     expect(
       renderStatus(degraded),
-    ).toBe(`Cluster cdf818194e3a8c32 — degraded (2 voters of the 3 that are required), 1 warning
-Node m1 is running for 1h30m, by restart-existing (e2d 0.1.0, pid 4242)
-  because: The data dir holds member m1 (rule S9)
-etcd 3.6.6 is healthy, pid 4343, member 8e9e05c52164694d
-Database: 25.0 MiB, of which 19.1 MiB are in use; it is full at 8.0 GiB
-Quorum is held for 1m1s; m2 leads
+    ).toBe(`Cluster cdf818194e3a8c32 — degraded (2 of 3 required voters), 1 warning
 
 MEMBER              ROLE      HEALTH   LAG  REVISION  DB SIZE   ADDRESS
 m1                  follower  healthy  0    4711      25.0 MiB  http://m1:2379
 m2                  leader    healthy  0    4711      25.0 MiB  http://m2:2379
 (not started, abc)  learner   unknown  120  ?         ?         http://m3:2380
 
-PEER  GOSSIP  STATUS   DATA      ADDRESS
-m2    alive   running  readable  http://m2:2380
-
-Snapshots: resting; the last is 2026-11-21T10:00:00Z-000000004700-a1b2c3 (revision 4700, 3.0 MiB, 42s ago)
-  2026-11-21T04:00:00Z-000000004200-d4e5f6 was proven 6h ago: its 120 keys are those of the cluster; a restore takes 12.3 s
-  retention kept 71 and removed 3, 20m ago
+Quorum: held for 1m1s (leader: m2)
+Backup: not reported by this version of e2d
+Last snapshot: 42s ago (revision 4700)
+Last restore test: passed 6h ago
+Certificates: none (TLS is off)
+Safe to stop one more member: no (only 2 of 3 voters are healthy)
+This node: m1 (e2d 0.1.0, etcd 3.6.6)
 
 Waiting: m3 is a learner and 120 entries behind (rule S13)
-Safe to stop one more member? No: only 2 of 3 voters are healthy.
-
 Warning: etcd 3.4 is past its end of life.
 `);
   });
 
   test('of a node that waits alone', () => {
-    expect(renderStatus(surveying)).toBe(`No cluster yet (of 3)
-Node m1 is surveying for 0s (e2d 0.1.0, pid 4242)
-etcd is stopped
-Quorum is unknown; no leader is known
+    expect(renderStatus(surveying)).toBe(`No cluster yet (size 3)
 
-Backup: none. No backup store is configured (--snapshot-backup-url).
+Quorum: unknown (no known leader)
+Backup: ${backupSentence(surveying)}
+Certificates: none (TLS is off)
+Safe to stop one more member: no (only 2 of 3 voters are healthy)
+This node: m1 (e2d 0.1.0)
+Local etcd: stopped
 
 Waiting: this node lost its disk, and no peer answers (rule S8)
   What to do: e2d run --bootstrap-addrs ...
-Safe to stop one more member? No: only 2 of 3 voters are healthy.
 `);
   });
 
@@ -67,9 +62,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     ],
   ])('shows in the headline that the cluster is paused: %j', (pause, words) => {
     const [first] = renderStatus({ ...degraded, pause }).split('\n');
-    expect(
-      first?.endsWith(`(2 voters of the 3 that are required), paused${words}, 1 warning`),
-    ).toBe(true);
+    expect(first?.endsWith(`(2 of 3 required voters), paused${words}, 1 warning`)).toBe(true);
     expect(renderStatus({ ...degraded, pause: null })).toBe(renderStatus(degraded));
   });
 
@@ -82,22 +75,24 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     const quorum = { state: 'lost', sinceMs: 1, witnesses: ['m2', 'm3'] } as const;
     const text = renderStatus({ ...degraded, quorum });
     expect(text).toMatch(
-      /^Cluster cdf818194e3a8c32 — degraded \(2 voters of the 3 that are required\), 1 warning\n/,
+      /^Cluster cdf818194e3a8c32 — degraded \(2 of 3 required voters\), 1 warning\n/,
     );
-    expect(text).toContain('\nQuorum is held, as m2 and m3 say; m2 leads\n');
+    expect(text).toContain('\nQuorum: held, according to m2 and m3 (leader: m2)\n');
   });
 
   test('of a node that has not joined the running cluster yet', () => {
     const quorum = { state: 'unknown', sinceMs: null, witnesses: ['m2'] } as const;
     const text = renderStatus({ ...surveying, peers: degraded.peers, quorum });
-    expect(text).toMatch(/^Cluster cdf818194e3a8c32 runs, and this node is not a member yet\n/);
-    expect(text).toContain('\nQuorum is held, as m2 says\n');
+    expect(text).toMatch(
+      /^Cluster cdf818194e3a8c32 is running, but this node is not a member yet\n/,
+    );
+    expect(text).toContain('\nQuorum: held, according to m2\n');
   });
 
   test('of a removed member, which has no member list', () => {
     const quorum = { state: 'unknown', sinceMs: null, witnesses: ['m2'] } as const;
     const text = renderStatus({ ...degraded, members: [], quorum });
-    expect(text).toContain('— has quorum (who its voters are cannot be asked), 1 warning\n');
+    expect(text).toContain('— has quorum (member list unavailable), 1 warning\n');
   });
 
   test('distinguishes leaderless members from unreachable ones', () => {
@@ -110,7 +105,8 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     const quorum = { state: 'lost', sinceMs: 1, witnesses: [] } as const;
     const text = renderStatus({ ...degraded, members, quorum });
     expect(text).toContain(
-      '— without quorum (1 of 3 voters answer; m2 silent for 4m; http://m3:2380 silent for 4m), 1 warning\n',
+      '— quorum lost (1 of 3 voters reachable; m2 unreachable for 4m; ' +
+        'http://m3:2380 unreachable for 4m), 1 warning\n',
     );
   });
 
@@ -118,10 +114,10 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     const snapshots = degraded.snapshots && { ...degraded.snapshots, state: 'idle' as const };
     const lost = { state: 'lost', sinceMs: 1, witnesses: [] } as const;
     const line = (over: Partial<StatusReport>) =>
-      /^Snapshots: .*$/m.exec(renderStatus({ ...degraded, snapshots, ...over }))?.[0];
-    expect(line({})).toBe('Snapshots: are taken by the node that leads');
-    expect(line({ quorum: lost })).toBe('Snapshots: none are taken without quorum');
-    expect(line({ quorum: { ...lost, witnesses: ['m2'] } })).toContain('by the node that leads');
+      /^Snapshots: .*$/m.exec(renderVerboseStatus({ ...degraded, snapshots, ...over }))?.[0];
+    expect(line({})).toBe('Snapshots: taken by the leader');
+    expect(line({ quorum: lost })).toBe('Snapshots: paused until quorum returns');
+    expect(line({ quorum: { ...lost, witnesses: ['m2'] } })).toContain('by the leader');
   });
 
   test('of a follower shows the age of the newest verified snapshot', () => {
@@ -136,19 +132,19 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
       return snapshotLines({ snapshots, quorum });
     };
     expect(lines({})).toEqual([
-      'Snapshots: are taken by the node that leads; the newest was taken at most 5m ago',
-      '  the newest proven one was taken 6h ago',
+      'Snapshots: taken by the leader; the newest was taken at most 5m ago',
+      '  the newest restore-tested snapshot was taken 6h ago',
     ]);
-    expect(lines({ storeReadMs: 600_000 })[0]).toMatch(/5m ago, as the store was 10m ago$/);
+    expect(lines({ storeReadMs: 600_000 })[0]).toMatch(/5m ago \(backup store checked 10m ago\)$/);
     expect(lines({ newestAgeMs: null, provenAgeMs: null })).toEqual([
-      'Snapshots: are taken by the node that leads; the store has none yet',
-      '  none is known to be proven yet',
+      'Snapshots: taken by the leader; none in the backup store yet',
+      '  no snapshot is known to have passed a restore test yet',
     ]);
     expect(lines({}, { state: 'lost', sinceMs: 1, witnesses: [] })).toEqual([
-      'Snapshots: none are taken without quorum; the newest was taken at most 5m ago',
-      '  the newest proven one was taken 6h ago',
+      'Snapshots: paused until quorum returns; the newest was taken at most 5m ago',
+      '  the newest restore-tested snapshot was taken 6h ago',
     ]);
-    expect(lines({ storedRevision: 4711 })[0]).toMatch(/5m ago, and changes up to 4711$/);
+    expect(lines({ storedRevision: 4711 })[0]).toMatch(/5m ago, with changes up to revision 4711$/);
     const changes = {
       revision: 4711,
       behindMs: 3_000,
@@ -167,7 +163,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
       outcome: 'failed' as const,
     };
     const failed = lines({ state: 'resting', proof: proof ?? null });
-    expect(failed).toContain('  the newest proven one was taken 6h ago');
+    expect(failed).toContain('  the newest restore-tested snapshot was taken 6h ago');
   });
 
   test('colours the headline by cluster health if colour is enabled', () => {
@@ -181,20 +177,21 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
 
   test('shows a warning once, even if it is also the next step', () => {
     const [warning = ''] = degraded.warnings;
-    const next = `nothing by itself, but look at this: ${warning}`;
+    const next = `an operator should check the warning: ${warning}`;
     const text = renderStatus({ ...degraded, waitingFor: null, next });
     expect(text.split(warning)).toHaveLength(2);
+    expect(text).toContain(`Next: an operator should check the warning\nWarning: ${warning}\n`);
   });
 
   test('shows the node’s address until it has a name', () => {
     const text = renderStatus({ ...surveying, node: { ...surveying.node, name: '' } });
-    expect(text).toContain('\nNode http://m1:2379 is surveying');
+    expect(text).toContain('\nThis node: http://m1:2379 (');
   });
 
   test('shows the node’s gossip address', () => {
     const node = { ...degraded.node, address: '10.0.0.1:7980' };
-    const text = renderStatus({ ...degraded, node });
-    expect(text).toContain('\nNode m1 at 10.0.0.1:7980 is running');
+    const text = renderVerboseStatus({ ...degraded, node });
+    expect(text).toContain('\nGossip address: 10.0.0.1:7980\n');
   });
 
   test.each([
@@ -202,8 +199,9 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     ['active.bootstrappingNew.pinning', 'bootstrappingNew.pinning'],
     ['preparing', 'preparing'],
   ])('state %s', (state, expected) => {
-    const text = renderStatus({ ...degraded, node: { ...degraded.node, state } });
-    expect(text).toContain(`Node m1 is ${expected} for 1h30m`);
+    const report = { ...degraded, node: { ...degraded.node, state } };
+    expect(renderVerboseStatus(report)).toContain(`\nState: ${expected} for 1h30m\n`);
+    expect(renderStatus(report)).not.toContain(expected);
   });
 
   const full = { etcd: { ...degraded.etcd, alarms: ['nospace'] } };
@@ -219,14 +217,14 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     [
       'members whose data differs',
       { etcd: { ...degraded.etcd, alarms: ['corrupt'] } },
-      'corrupt, and takes no writes (2 of 3 voters healthy)',
+      'corrupt, rejecting writes (2 of 3 voters healthy)',
     ],
     [
       'no quorum',
       { quorum: { state: 'lost', sinceMs: 1, witnesses: [] } },
-      'without quorum (2 of 3 voters',
+      'quorum lost (2 of 3 voters',
     ],
-    ['a full database', full, 'full, and takes no writes (2 of 3 voters healthy)'],
+    ['a full database', full, 'full, rejecting writes (2 of 3 voters healthy)'],
     [
       'unknown',
       { quorum: { state: 'unknown', sinceMs: 1, witnesses: [] } },
@@ -245,8 +243,8 @@ test('a cluster that has reached its desired size is not shown as resizing', () 
     return renderStatus({ ...degraded, cluster, members }).split('\n')[0];
   };
   const reached = degraded.members.length;
-  expect(first(reached + 1)).toContain(`on its way to ${reached + 1} members`);
-  expect(first(reached)).not.toContain('on its way');
+  expect(first(reached + 1)).toContain(`resizing to ${reached + 1} members`);
+  expect(first(reached)).not.toContain('resizing');
 });
 
 describe('the status report schema', () => {

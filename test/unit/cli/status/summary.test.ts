@@ -36,15 +36,16 @@ function statusAfter(events: readonly NodeEvent[], warnings: readonly string[] =
 }
 
 test('a healthy cluster without warnings is summarized as healthy', () => {
-  const { text } = statusAfter([healthy]);
+  const { text, report } = statusAfter([healthy]);
   expect(text).toContain('healthy (3 of 3 voters healthy)\n');
-  expect(text).toContain('all is as it should be');
+  expect(report.next).toBe('nothing to do');
+  expect(text).not.toContain('Next:');
 });
 
 test('warnings appear in the summary and do not change the exit code', () => {
   const { text, report } = statusAfter([healthy], ['one', 'two']);
   expect(text).toContain('healthy (3 of 3 voters healthy), 2 warnings\n');
-  expect(text).not.toContain('all is as it should be');
+  expect(text).toContain('\nNext: ');
   expect(healthOf(report)).toBe('well');
 });
 
@@ -58,10 +59,10 @@ test.each([
       statuses: statuses('a', 'b', 'c'),
     }),
   ],
-])('with %s, "degraded" never comes with "all is as it should be"', (_, event) => {
+])('with %s, "degraded" never comes with "nothing to do"', (_, event) => {
   const { text } = statusAfter([event]);
   expect(text).toContain('— degraded');
-  expect(text).not.toContain('all is as it should be');
+  expect(text).toContain('\nNext: ');
 });
 
 test.each([
@@ -70,7 +71,7 @@ test.each([
 ])('etcd is not called healthy above its leaderless row when %s', (_, events) => {
   const { text } = statusAfter(events);
   expect(text).toMatch(/^a .* leaderless/m);
-  expect(text).toMatch(/^etcd \S+ is running/m);
+  expect(text).toMatch(/^Local etcd: running/m);
 });
 
 test('a leaderless member is checked again soon', () => {
