@@ -38,7 +38,7 @@ export function answerBackups(
   // Unauthorized callers do not get the longer timeout.
   const caller = callerOf(socket);
   if (typeof caller === 'string') return written(403, `${caller}\n`);
-  if (parts === null) return written(404, 'this node keeps no snapshots\n');
+  if (parts === null) return written(404, 'this node has no backup store for this API\n');
   const gone = new AbortController();
   socket.once('close', () => gone.abort());
   const name = asked.slice(path.length + 1);
@@ -88,7 +88,7 @@ async function answerTo({
 /** Returns the caller, or a message that says why it is refused. */
 function callerOf(socket: Socket): RemoteCaller | string {
   if (!(socket instanceof TLSSocket)) {
-    return 'backups are served over TLS alone: start the node with certificates';
+    return 'backups require TLS: start the node with certificates';
   }
   const admitted = admit(socket);
   if ('error' in admitted) {
@@ -97,7 +97,7 @@ function callerOf(socket: Socket): RemoteCaller | string {
   }
   return admitted.role === 'operator'
     ? admitted
-    : 'a backup holds all keys, and takes a certificate of an operator (O=e2d:operators)';
+    : 'backups contain all keys, so they require an operator certificate (O=e2d:operators)';
 }
 
 async function list({ open }: BackupParts, signal: AbortSignal): Promise<string> {
@@ -112,11 +112,14 @@ async function fetch(
   signal: AbortSignal,
 ): Promise<string | Fetched> {
   if (!/^snapshot-\d{8}_\d{6}\.db\.gz$/.test(name)) {
-    return written(400, 'a backup is called like snapshot-20261121_100000.db.gz\n');
+    return written(
+      400,
+      'invalid backup name: expected a name like snapshot-20261121_100000.db.gz\n',
+    );
   }
   const snapshots = await open();
   const entry = backupsIn((await snapshots.catalogue.list({ signal })).entries).get(name);
-  if (entry === undefined) return written(404, `there is no backup ${name}\n`);
+  if (entry === undefined) return written(404, `backup ${name} not found\n`);
   refuseEncrypted(entry);
   const chunks = await readStored(entry, snapshots, { signal });
   const head = written(200, '', { type: 'application/gzip', sizeBytes: entry.storedBytes });

@@ -47,7 +47,7 @@ export class NodeControl {
   readonly #methods: Record<string, ControlMethod> = {};
   #node: OwnMethods | null = null;
   #asked: HttpCallbacks = { standsNow: async () => false };
-  #wait: EarlyWait & { readonly sinceMs: number } = { sentence: 'it starts.', sinceMs: 0 };
+  #wait: EarlyWait & { readonly sinceMs: number } = { sentence: 'it is starting.', sinceMs: 0 };
   #ways: Ways | null = null;
   #lock: StateLock | null = null;
   #socket: Server | null = null;
@@ -100,7 +100,7 @@ export class NodeControl {
     if (this.#lock === null) return;
     const stateDir = dirname(this.#lock.path);
     await writeLastExit(stateDir, thrown, systemClock.wallTime()).catch((problem: unknown) =>
-      this.#log.debug(`Why this node ends is in its log alone: ${textOf(problem)}`),
+      this.#log.debug(`Cannot record the exit reason in the state directory: ${textOf(problem)}`),
     );
   }
 
@@ -175,7 +175,7 @@ export class NodeControl {
   #notYet(): E2dError {
     const { sentence, remedy, sinceMs } = this.#wait;
     const waited = wholeSeconds(systemClock.nowMs() - sinceMs);
-    return new E2dError(`This node does not run yet, and has waited for ${waited}: ${sentence}`, {
+    return new E2dError(`This node is not ready yet (waiting for ${waited}): ${sentence}`, {
       code: 'E2D_NOT_READY',
       ...(remedy === undefined ? {} : { remedy }),
     });
@@ -208,7 +208,7 @@ async function keepSocket(
     const anew = await serveControl(path, methods, service).catch(() => null);
     if (anew === null) return lookEveryMs;
     served = anew;
-    log.warn(`${path} was removed, and is there again: somebody has cleared the state dir.`);
+    log.warn(`Recreated the control socket ${path}, which was deleted from the state directory.`);
     return lookEveryMs;
   };
   const { stop } = startPolling(look, { clock: systemClock, firstAfterMs: lookEveryMs });
@@ -229,11 +229,11 @@ async function openHttp({ http, tls }: Ways, node: HttpNode, log: Log): Promise<
       ? null
       : {
           files: { caCertFile: tls.caCertFile, ...tls.server },
-          onTrouble: (sentence: string) => log.warn(`The server of health and metrics ${sentence}`),
+          onTrouble: (sentence: string) => log.warn(`The health and metrics server ${sentence}`),
         };
   const server = await serveHttp(http, node, secured);
   const scheme = secured === null ? 'http' : 'https';
-  log.info(`Health and metrics are served at ${scheme}://${server.address}.`);
+  log.info(`Serving health checks and metrics at ${scheme}://${server.address}.`);
   return server;
 }
 
@@ -249,10 +249,10 @@ async function openRemote(
     port,
     files,
     service,
-    onTurnedAway: (sentence) => log.debug({ rule: 'S20' }, `Remote control: ${sentence}`),
+    onTurnedAway: (sentence) => log.debug({ rule: 'S20' }, `Admin API: ${sentence}`),
     onTrouble: (sentence) => log.warn(sentence),
   });
-  log.info({ host, port: remote.port }, 'Remote control is served.');
+  log.info({ host, port: remote.port }, 'Serving the admin API.');
   return remote;
 }
 
@@ -262,12 +262,10 @@ export function logAdminRequest(
   log: Log,
 ): void {
   const by =
-    caller.kind === 'local'
-      ? 'a user of this machine'
-      : `${caller.name} (${caller.role}, ${caller.address})`;
+    caller.kind === 'local' ? 'a local user' : `${caller.name} (${caller.role}, ${caller.address})`;
   // The text log format would write a field named `caller` into the message.
   const facts = { askedBy: caller, method: method?.slice(0, 40), order: parameters.order };
-  if (refusal !== null) log.warn(facts, `A request of ${by} was refused: ${refusal}.`);
-  else if (isOrder) log.info(facts, `${by} ordered: ${method}.`);
-  else log.trace(facts, `${by} asked: ${method}.`);
+  if (refusal !== null) log.warn(facts, `Refused a request from ${by}: ${refusal}.`);
+  else if (isOrder) log.info(facts, `Command from ${by}: ${method}.`);
+  else log.trace(facts, `Query from ${by}: ${method}.`);
 }

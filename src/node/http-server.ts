@@ -56,7 +56,7 @@ interface Question {
  */
 const questions: ReadonlyMap<string, Question> = new Map<string, Question>([
   ['/metrics', { answer: (report) => ({ isYes: true, text: metricsText(report) }) }],
-  ['/livez', { answer: () => ({ isYes: true, text: 'e2d answers\n' }) }],
+  ['/livez', { answer: () => ({ isYes: true, text: 'e2d is running\n' }) }],
   [
     '/readyz',
     {
@@ -77,7 +77,7 @@ const questions: ReadonlyMap<string, Question> = new Map<string, Question>([
       answer: (report) => ({
         // The local etcd reports a new leader immediately. The other members are polled less often.
         isYes: isServingVoter(report) && report.leader === report.node.name,
-        text: `${report.leader === null ? 'no leader is known' : `${report.leader} leads`}\n`,
+        text: `${report.leader === null ? 'no known leader' : `${report.leader} is the leader`}\n`,
       }),
       confirmed: 'leads',
     },
@@ -198,7 +198,7 @@ function answerer({ status, standsNow }: HttpNode): (line: string) => Promise<st
       if (!isYes || (await isConfirmed(question))) {
         return written(isYes ? 200 : 503, text, { isHead });
       }
-      return written(503, 'etcd does not confirm it at this moment\n', { isHead });
+      return written(503, 'etcd did not pass the live check\n', { isHead });
     }
     const nowMs = systemClock.nowMs();
     if (nowMs >= metrics.untilMs) {
@@ -218,7 +218,7 @@ async function secureServer({ files }: HttpTls): Promise<SecureServer> {
 function listen(server: Server, { host, port }: Endpoint): Promise<void> {
   return new Promise((done, fail) => {
     server.once('error', (cause) => {
-      const sentence = `Nothing can be served at ${hostPort(host, port)} (${textOf(cause)}).`;
+      const sentence = `Cannot listen on ${hostPort(host, port)} (${textOf(cause)}).`;
       fail(new E2dError(sentence, { code: 'E2D_HTTP_ADDR', cause }));
     });
     server.listen(port, host, () => {

@@ -31,7 +31,7 @@ export async function keepOpen(
     } catch (problem) {
       if (!(problem instanceof E2dError) || !passing.includes(problem.code)) throw problem;
       const sentence = textOf(problem);
-      if (sentence !== told) log.warn(`${sentence} It is tried again, and etcd runs meanwhile.`);
+      if (sentence !== told) log.warn(`${sentence} e2d keeps retrying. etcd is not affected.`);
       told = sentence;
       return false;
     }

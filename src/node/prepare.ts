@@ -120,8 +120,8 @@ async function findEtcdBinary(
  */
 function refuseHiddenRestore(remembered: Identity | null, data: OwnData): void {
   if (data.kind !== 'unknown' || remembered?.plan?.plan.snapshot === undefined) return;
-  const { problem, remedy = 'It is looked at again.' } = data;
-  const sentence = `A restore was cut short here, and what it left cannot be seen: ${problem}.`;
+  const { problem, remedy = 'e2d retries automatically.' } = data;
+  const sentence = `Cannot read the data directory to resume an interrupted restore: ${problem}.`;
   throw new E2dError(sentence, { code: 'E2D_DISK', remedy });
 }
 

@@ -53,5 +53,5 @@ export function recordingOf(config: NodeConfig, settings: NodeSettings, log: Log
 
 export function recordingWarnings(journal: Journal): readonly string[] {
   const { problem } = journal.report();
-  return problem === null ? [] : [`nothing is recorded: ${problem}`];
+  return problem === null ? [] : [`the event log is not being written: ${problem}`];
 }

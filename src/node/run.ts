@@ -70,7 +70,7 @@ export async function runNode(
   { stop, reload, control }: RunParts,
 ): Promise<number> {
   const { orderly: signal } = stop;
-  whenAborted(signal, () => log.info(`This node is stopped: ${farewells[first.onExit]}`));
+  whenAborted(signal, () => log.info(`Shutting down: ${farewells[first.onExit]}`));
   const getReady = async (config: NodeConfig) => {
     const onMissing = ({ problem, remedy }: MissingDisk) =>
       control.waitFor({ sentence: `a disk is missing: ${problem}.`, remedy }, config);
@@ -111,7 +111,7 @@ async function prepare(
   await control.takeStateDir(config.stateDir);
   // Clean up first, because the later steps may need the disk space.
   await clearRestoreTestDir(config.stateDir).catch((problem: unknown) =>
-    log.warn({ rule: 'S19' }, `What is left of a proof stays for now: ${textOf(problem)}`),
+    log.warn({ rule: 'S19' }, `Cannot remove the files of a restore test: ${textOf(problem)}`),
   );
   await removeStaleScratch(config.stateDir).catch((problem: unknown) =>
     log.warn({ rule: 'S27' }, `Cannot remove the files of a preflight: ${textOf(problem)}`),
@@ -243,9 +243,9 @@ function endWatch(watch: { readonly stop: () => void }): void {
 }
 
 const farewells = {
-  'stop-etcd': 'an etcd that runs here hands over and ends.',
-  leave: 'its member leaves the cluster, and etcd ends with it.',
-  'keep-etcd': 'an etcd that runs here goes on, for the next e2d to adopt.',
+  'stop-etcd': 'if etcd is running, it hands over leadership and stops.',
+  leave: 'this member leaves the cluster, and etcd stops.',
+  'keep-etcd': 'if etcd is running, it keeps running for the next e2d to adopt.',
 };
 
 function openHost(config: NodeConfig, parts: RealHostParts, owned: Owned): RealHost {
@@ -301,7 +301,7 @@ function backupsOf({ config, driver, host, resources, log }: Asked): BackupParts
       const asked = { lineage: lineage ?? '', requiredSize, endpoint: resources.own };
       return snapshots.take({ ...asked, trigger: 'request' }, signal);
     },
-    onOrder: (by) => log.info(`${by} ordered a snapshot over HTTP.`),
+    onOrder: (by) => log.info(`${by} requested a snapshot over HTTP.`),
   };
 }
 
@@ -330,7 +330,7 @@ function restoreMethods(
  */
 function obstacleTo(driver: Driver, order: OperatorRestoreRequest | undefined): string | null {
   return order === undefined
-    ? 'no order is given'
+    ? 'the restore request is missing'
     : refuseRestoreRequest(driver.snapshot.context, order);
 }
 
@@ -347,7 +347,7 @@ function acceptRestoreRequest(
   return { accepted: true };
 }
 
-const refusedRemedy = 'Nothing was done. "e2d status" says what this node does, and waits for.';
+const refusedRemedy = 'Nothing was changed. Run "e2d status" to see what this node is doing.';
 
 /** Loaded lazily, because a single-node cluster needs no gossip. */
 async function meetPeers(
@@ -394,7 +394,7 @@ async function identifyCloudMachine(
   if (methods.length === 0) return null;
   const isAwaited = (await inspectDataDir(config.dataDir)).data.kind === 'none';
   if (isAwaited) {
-    await control.waitFor({ sentence: 'its cloud is to say which machine this is.' }, config);
+    await control.waitFor({ sentence: 'it is looking up this machine in the cloud API.' }, config);
   }
   const { findOwnMachine } = await import('../discovery/own-machine.ts');
   const patience = { isAwaited, signal: stop.orderly };

@@ -18,17 +18,21 @@ export function finalSnapshotLogEvents(): (step: Step) => readonly News[] {
     wasTaking = isTaking;
     if (hasBegun) {
       const sentence =
-        'the cluster has no quorum without this node: a last snapshot is taken before it stops, unless a second signal comes';
+        'the cluster loses quorum when this node stops, so e2d takes a final snapshot first. ' +
+        'Send a second signal to skip it';
       return [{ level: 'info', news: 'snapshot.last', rule: 'S6', sentence }];
     }
     if (!isOver) return [];
     const { last } = snapshot.context.backup;
     if (event.type === 'xstate.done.actor.takeLastSnapshot' && last !== null) {
-      const sentence = `the store has ${last.id}, of revision ${last.revision}: this node stops now`;
+      const sentence =
+        `the final snapshot ${last.id} (revision ${last.revision}) is in the backup store. ` +
+        'Stopping now';
       return [{ level: 'info', news: 'snapshot.last', rule: 'S6', sentence }];
     }
     const sentence =
-      'this node stops without a last snapshot: what was written after the newest one in the store may be on the disks of the members alone';
+      'stopping without a final snapshot. Writes since the latest snapshot may exist only on ' +
+      "the members' disks";
     return [{ level: 'warn', news: 'snapshot.last', rule: 'S19', sentence }];
   };
 }
@@ -36,12 +40,14 @@ export function finalSnapshotLogEvents(): (step: Step) => readonly News[] {
 function finalChangesLogEvent({ event, snapshot }: Step): News | null {
   const { stored, fault } = snapshot.context.changes ?? {};
   if (event.type === 'xstate.done.actor.storeLastChanges' && stored !== undefined) {
-    const sentence = `the store has the changes up to revision ${stored.revision}: this node stops now`;
+    const sentence = `changes are backed up to revision ${stored.revision}. Stopping now`;
     return { level: 'info', news: 'snapshot.last', rule: 'S6', sentence };
   }
   const hasFailed = event.type === 'xstate.error.actor.storeLastChanges';
   if (!hasFailed && event.type !== 'timer.lastChangesDeadline') return null;
-  const why = hasFailed && fault !== undefined ? fault.message : 'It took too long.';
-  const sentence = `this node stops without having stored the last changes: until a node runs that does, they are on the disks of the members alone. ${why}`;
+  const why = hasFailed && fault !== undefined ? fault.message : 'The upload timed out.';
+  const sentence =
+    "stopping without backing up the latest changes. They exist only on the members' disks " +
+    `until a running node uploads them. ${why}`;
   return { level: 'warn', news: 'snapshot.last', rule: 'S19', sentence };
 }

@@ -1,17 +1,17 @@
 /** Describes the chart states that are steps of a restore. The other states are transient. */
 export const steps: Readonly<Record<string, string>> = {
-  'restoringFromSnapshot.equipping': 'Every node gets the other version of etcd.',
-  'restoringFromSnapshot.securing': 'A snapshot of the cluster as it is now is taken.',
-  'restoringFromSnapshot.choosing': 'What is restored is read, and checked.',
-  'restoringFromSnapshot.fetchingAhead': 'What is restored is read, and checked.',
-  'restoringFromSnapshot.staging': 'It is restored beside the present data.',
-  'restoringFromSnapshot.withdrawing': 'It cannot be restored: the other nodes are told.',
-  'restoringFromSnapshot.shuttingOut': 'The present etcd is stopped.',
+  'restoringFromSnapshot.equipping': 'Installing the new etcd version on every node.',
+  'restoringFromSnapshot.securing': 'Taking a snapshot of the current data.',
+  'restoringFromSnapshot.choosing': 'Downloading and verifying the backup.',
+  'restoringFromSnapshot.fetchingAhead': 'Downloading and verifying the backup.',
+  'restoringFromSnapshot.staging': 'Restoring into a staging directory.',
+  'restoringFromSnapshot.withdrawing': 'The restore is not possible. Notifying the other nodes.',
+  'restoringFromSnapshot.shuttingOut': 'Stopping etcd.',
   'restoringFromSnapshot.installing':
-    'The present data is moved aside, and the restored data into its place.',
-  'restoringFromSnapshot.faltering': 'It is looked at anew, and tried again.',
-  'etcd.launching': 'etcd is started.',
-  'etcd.up.healthy': 'etcd serves.',
+    'Moving the current data aside and installing the restored data.',
+  'restoringFromSnapshot.faltering': 'A step failed. Checking again before a retry.',
+  'etcd.launching': 'Starting etcd.',
+  'etcd.up.healthy': 'etcd is serving.',
 };
 
 /** Returns a description of each restore step among the entered states. */

@@ -125,21 +125,21 @@ export function snapshotWarnings(report: SnapshotReport | null): readonly string
   const { failures, fault, proof, proofFault, retention, verifyIntervalMs } = report;
   const warnings: string[] = [...changesWarnings(report)];
   if (failures > 0) {
-    const times = failures === 1 ? 'the latest snapshot' : `the latest ${failures} snapshots`;
-    warnings.push(`${times} failed; the cluster goes on without (rule S19): ${fault ?? 'unknown'}`);
+    const times = failures === 1 ? 'the last snapshot' : `the last ${failures} snapshots`;
+    warnings.push(`${times} failed (the cluster is not affected, rule S19): ${fault ?? 'unknown'}`);
   }
   if (behind !== null) warnings.push(behind);
   const failed = failedRestoreTestWarning(proof);
   if (failed !== null) warnings.push(failed);
   if (report.proofOverdue && proof !== null && verifyIntervalMs !== null) {
     warnings.push(
-      `the latest proof of a snapshot is ${wholeSeconds(proof.ageMs)} old, more than twice the ` +
-        `${formatDuration(verifyIntervalMs)} of --snapshot-verify-interval`,
+      `the last restore test was ${wholeSeconds(proof.ageMs)} ago, more than twice ` +
+        `--snapshot-verify-interval (${formatDuration(verifyIntervalMs)})`,
     );
   }
-  if (proofFault !== null) warnings.push(`no snapshot could be put to the proof: ${proofFault}`);
+  if (proofFault !== null) warnings.push(`cannot run a restore test: ${proofFault}`);
   if (retention !== null && retention.refusal !== null) {
-    warnings.push(`retention removed no snapshot: ${retention.refusal}`);
+    warnings.push(`no snapshots were pruned: ${retention.refusal}`);
   }
   return warnings;
 }
@@ -148,7 +148,9 @@ function changesWarnings({ changes }: SnapshotReport): readonly string[] {
   if (changes === undefined) return [];
   const { failures, fault, ended } = changes;
   return [
-    ...(failures > 0 ? [`changes cannot be uploaded (rule S19): ${fault ?? 'unknown'}`] : []),
+    ...(failures > 0
+      ? [`continuous backup cannot upload changes (rule S19): ${fault ?? 'unknown'}`]
+      : []),
     ...(ended === null ? [] : [endedWarning(ended)]),
   ];
 }
@@ -175,7 +177,10 @@ export function changesWarning(context: NodeContext): string | null {
 export function olderPeersWarning(context: NodeContext): string | null {
   const older = peersWithoutChangeLog(context);
   if (older.length === 0 || context.settings.snapshots?.backupDelayMs === undefined) return null;
-  return `snapshots are taken in place of changes: the e2d of ${older.join(', ')} is too old to restore those`;
+  return (
+    `using snapshots instead of continuous backup, because e2d on ${older.join(', ')} is too ` +
+    'old to restore a change log'
+  );
 }
 
 function endedWarning(ended: string): string {

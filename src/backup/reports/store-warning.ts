@@ -10,5 +10,8 @@ export function storeWarning({ settings, identity, peers }: NodeContext): string
   const others = peersWithOtherStore({ peers, storeUrl });
   if (others.length === 0) return null;
   const places = others.map((other) => `${other.name} uses ${other.storeUrl}`).join(', ');
-  return `the nodes have different snapshot stores: ${identity.name} uses ${storeUrl}, ${places}; give all of them the same --snapshot-backup-url`;
+  return (
+    `the nodes use different backup stores: ${identity.name} uses ${storeUrl}, ${places}. Set ` +
+    'the same --snapshot-backup-url on all nodes'
+  );
 }

@@ -120,8 +120,8 @@ function quorumNews(): (step: Step) => readonly News[] {
             level: 'warn',
             news: 'quorum.back',
             sentence: isBack
-              ? `${name} has quorum again, after ${lasted} without`
-              : `${name} has quorum, for which its e2d waited ${lasted} since it was started`,
+              ? `${name} regained quorum after ${lasted}`
+              : `${name} has quorum. e2d waited ${lasted} for it after starting`,
           },
         ]
       : [
@@ -129,8 +129,8 @@ function quorumNews(): (step: Step) => readonly News[] {
             level: 'warn',
             news: 'etcd.back',
             sentence: isBack
-              ? `etcd on ${name} serves again, after ${lasted}`
-              : `etcd on ${name} serves, for which its e2d waited ${lasted} since it was started`,
+              ? `etcd on ${name} is serving again after ${lasted}`
+              : `etcd on ${name} is serving. e2d waited ${lasted} for it after starting`,
           },
         ];
   };
@@ -138,20 +138,24 @@ function quorumNews(): (step: Step) => readonly News[] {
 
 /** Describes an etcd that is hung or partitioned while the cluster continues without it. */
 function unresponsiveEtcdMessage(context: NodeContext, witnesses: readonly string[]): string {
-  const trouble = ownStatus(context) === null ? 'does not answer' : 'is cut off from the others';
-  const say = witnesses.length === 1 ? 'says' : 'say';
-  return `etcd on ${context.identity.name} ${trouble}; the cluster has quorum, as ${joinWithAnd(witnesses)} ${say}`;
+  const trouble = ownStatus(context) === null ? 'is unresponsive' : 'is cut off from its peers';
+  return (
+    `etcd on ${context.identity.name} ${trouble}. The cluster still has quorum, according to ` +
+    `${joinWithAnd(witnesses)}`
+  );
 }
 
 function withoutQuorum(context: NodeContext): string {
   const { identity, observation, hasServed, lastExit } = context;
   if (ownStatus(context) === null) {
     if (!hasServed && lastExit !== null) {
-      return `etcd on ${identity.name} does not come up: ${lastExit.sentence}`;
+      return `etcd on ${identity.name} fails to start: ${lastExit.sentence}`;
     }
     return hasServed
-      ? `etcd on ${identity.name} does not answer any more: whether the cluster has quorum cannot be told from here`
-      : `etcd on ${identity.name} does not serve: it most likely waits for a quorum of its cluster${describeOtherNodes(context)}`;
+      ? `etcd on ${identity.name} stopped responding, so this node cannot tell whether the ` +
+          'cluster has quorum'
+      : `etcd on ${identity.name} is not serving, most likely because it is waiting for ` +
+          `quorum${describeOtherNodes(context)}`;
   }
   const voters = votersOf(observation?.members ?? []);
   const silent = voters
@@ -160,8 +164,11 @@ function withoutQuorum(context: NodeContext): string {
     .sort();
   const quorum = quorumOf(voters.length);
   const needed = quorum < voters.length ? `${quorum} of the ${voters.length}` : 'a majority of its';
-  const blame = silent.length === 0 ? '' : `; no answer from ${silent.join(' and ')}`;
-  return `${identity.name} has lost quorum, and takes no writes until ${needed} voters reach one another${blame}`;
+  const blame = silent.length === 0 ? '' : `. Unreachable: ${silent.join(' and ')}`;
+  return (
+    `${identity.name} lost quorum, and accepts no writes until ${needed} voters can reach each ` +
+    `other${blame}`
+  );
 }
 
 function peerEvents(): (step: Step) => readonly News[] {
@@ -180,14 +187,17 @@ function peerEvents(): (step: Step) => readonly News[] {
         const patience = formatDuration(settings.policy.healthCheckTimeoutMs);
         const outlook =
           isMember && mayReplace(members, peers)
-            ? `; once it has been away for ${patience} (--health-check-timeout), a new node may take its place`
+            ? `. A new node can replace it once it has been down for ${patience} ` +
+              '(--health-check-timeout)'
             : '';
-        const sentence = `${name} at ${peerUrl} is dead to the other nodes: its machine, its e2d or the network to it is down${outlook}`;
+        const sentence =
+          `${name} at ${peerUrl} is unreachable: its machine, its e2d or the network is ` +
+          `down${outlook}`;
         return [{ level: 'warn', news: 'node.dead', sentence }];
       }
       if (liveness === 'left' && was.has(name) && was.get(name) !== 'left') {
         missed.delete(name);
-        const sentence = `${name} at ${peerUrl} was stopped in order`;
+        const sentence = `${name} at ${peerUrl} shut down cleanly`;
         return [{ level: 'info', news: 'node.stopped', sentence }];
       }
       if (liveness !== 'alive' || !missed.delete(name)) return [];
@@ -225,7 +235,7 @@ function removalEvents(): (step: Step) => readonly News[] {
         const why = asked?.memberId === member.id ? `: ${asked.why}` : '';
         const how =
           why === '' && leftByOrder(member, identity, had.length)
-            ? 'left the cluster by an operator’s order'
+            ? "left the cluster at an operator's request"
             : 'was removed from the cluster';
         const sentence = `${nameOf(member)} (member ${member.id}) ${how}${why}`;
         return { level: 'warn', news: 'member.removed', sentence };
@@ -243,8 +253,9 @@ function removalAsked(
   const { kind, heldMs } = change.ground;
   const why =
     kind === 'gone'
-      ? `this node had it removed, for it was gone for ${wholeSeconds(heldMs)} (rule S11)`
-      : `this node had it removed, for it did not catch up within ${wholeSeconds(heldMs)} (rule S13)`;
+      ? `this node removed it, because it was down for ${wholeSeconds(heldMs)} (rule S11)`
+      : `this node removed it, because it did not catch up within ${wholeSeconds(heldMs)} ` +
+        '(rule S13)';
   return { memberId: change.memberId, why };
 }
 
@@ -262,12 +273,14 @@ function restoreEvents(): (step: Step) => readonly News[] {
       const takenAtMs = timeOfName(snapshot.id);
       const taken = takenAtMs === null ? '' : `, taken at ${utcSeconds(takenAtMs)}`;
       const sentence = isOwnData(snapshot.id)
-        ? `the cluster is rebuilt from the data of this node (revision ${snapshot.revision})`
-        : `the cluster is restored from snapshot ${snapshot.id} (revision ${revisionOf(snapshot)}${taken})${changesWith(snapshot)}: what was written later is not in it`;
+        ? `rebuilding the cluster from this node's data (revision ${snapshot.revision})`
+        : `restoring the cluster from snapshot ${snapshot.id} (revision ` +
+          `${revisionOf(snapshot)}${taken})${changesWith(snapshot)}. Later writes are not ` +
+          'restored';
       return [{ level: 'warn', news: 'cluster.restored', rule: 'S4', sentence }];
     }
     if (!isNew) return [];
-    const sentence = `no node has data of the cluster any more: ${outlook}`;
+    const sentence = `no node has the cluster's data any more. ${outlook}`;
     return [{ level: 'error', news: 'cluster.lost', rule: 'S4', sentence }];
   };
 }
@@ -290,10 +303,10 @@ function changesWith({ id, revision }: PinnedSnapshot): string {
  */
 function outlookOfLoss({ decision, data, order }: NodeContext): string | null {
   if (decision?.kind === 'act' && decision.path === 'restore-from-snapshot') {
-    return isGivenUp(order) ? null : 'it is to be restored from the snapshot store';
+    return isGivenUp(order) ? null : 'It will be restored from the backup store';
   }
   const isAsked = decision?.kind === 'ask' && ['S1', 'S4', 'S6'].includes(decision.rule);
-  return isAsked && data.kind === 'none' ? 'a person is to say what it is restored from' : null;
+  return isAsked && data.kind === 'none' ? 'An operator must choose what to restore' : null;
 }
 
 /**
@@ -318,7 +331,7 @@ function backupStoreEvents(): (step: Step) => readonly News[] {
     if (event.type === 'store.read' && store === 'unreadable' && !isToldAway) {
       isToldAway = true;
       wasUnreadable = true;
-      const sentence = `the snapshot store cannot be read, and without it nothing is decided: ${storeSentence}`;
+      const sentence = `cannot read the backup store, so this node waits: ${storeSentence}`;
       return [{ level: 'warn', news: 'store.away', rule: 'S1', sentence }];
     }
     const isTaken = failures > 0 && event.type === 'xstate.done.actor.takeSnapshot';
@@ -327,7 +340,7 @@ function backupStoreEvents(): (step: Step) => readonly News[] {
     isToldAway &&= !isRead;
     wasUnreadable = store === 'unreadable' || (wasUnreadable && !isRead);
     if (!isTaken && !isRead) return [];
-    const sentence = isTaken ? 'snapshots are taken again' : 'the snapshot store can be read again';
+    const sentence = isTaken ? 'snapshots are working again' : 'the backup store is readable again';
     return [{ level: 'warn', news: 'store.back', sentence }];
   };
 }
@@ -367,7 +380,7 @@ function tlsMigrationEvents(): (step: Step) => readonly News[] {
     const isNew = progress !== before;
     before = progress;
     if (!isNew) return [];
-    const sentence = progress ?? 'TLS migration: every member is done';
+    const sentence = progress ?? 'TLS migration: complete on all members';
     return [{ level: 'info', news: 'tls.progress', sentence }];
   };
 }

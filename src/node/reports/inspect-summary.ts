@@ -11,17 +11,17 @@ import { timerNameOf } from '../../../machines/runtime/timers.ts';
  */
 export function summaryOf(event: AnyEventObject): string {
   const timer = timerNameOf(event.type);
-  if (timer !== null) return `${timer} has run out`;
+  if (timer !== null) return `timer ${timer} expired`;
   const [, family, subject = ''] = internal.exec(event.type) ?? [];
   switch (family) {
     case 'init':
-      return 'the node begins its life';
+      return 'node started';
     case 'done.actor':
-      return `${subject} came back${outcomeOf(event['output'])}`;
+      return `${subject} finished${outcomeOf(event['output'])}`;
     case 'error.actor':
       return `${subject} failed: ${problemOf(event['error'])}`;
     case 'snapshot':
-      return `${subject} goes on`;
+      return `${subject} is still running`;
     default:
       return factSummary(event as NodeEvent);
   }
@@ -40,22 +40,25 @@ function factSummary(event: NodeEvent): string {
     case 'members.observed':
       return membersSummary(event.observation);
     case 'members.unlisted':
-      return `etcd gives no list of its members (${event.fault.code}); ${Object.keys(event.statuses).length} of those of before answer`;
+      return (
+        `cannot list the members (${event.fault.code}); known members that respond: ` +
+        `${Object.keys(event.statuses).length}`
+      );
     case 'etcd.exited':
       return event.reason.sentence;
     case 'loop.delayed':
-      return `this process stood still for ${event.delayMs} ms`;
+      return `the event loop stalled for ${event.delayMs} ms`;
     case 'operator.stop.requested':
-      return 'an operator asks for an orderly end';
+      return 'graceful shutdown requested';
     case 'operator.hurry.requested':
-      return 'an operator asks for an end at once';
+      return 'immediate shutdown requested';
     default:
       return otherSummary(event);
   }
 }
 
 function gossipSummary(peers: readonly Peer[]): string {
-  if (peers.length === 0) return 'gossip shows no other node';
+  if (peers.length === 0) return 'gossip shows no peers';
   const seen = peers.map(
     ({ name, liveness, status }) => `${name} ${liveness === 'alive' ? status : liveness}`,
   );
@@ -70,37 +73,41 @@ function otherSummary({ type }: { readonly type: string }): string {
 function answerSummary(answer: ClusterAnswer): string {
   if (answer.kind === 'silent') {
     return answer.candidate === undefined
-      ? 'no etcd of another node answers'
-      : `cluster ${answer.candidate} answers, and another one that may be ours does not`;
+      ? "no peer's etcd responds"
+      : `cluster ${answer.candidate} responds, but another cluster that may be this node's ` +
+          'does not';
   }
   if (answer.kind === 'several') {
     const ids = answer.clusters.map(({ clusterId }) => clusterId);
-    return `several clusters answer (${ids.join(', ')}), and nothing tells which is ours`;
+    return (
+      `several clusters respond (${ids.join(', ')}), and this node cannot tell which is ` +
+      'its own'
+    );
   }
   const { clusterId, members, answering } = answer;
-  return `cluster ${clusterId} answers: ${answering.length} of ${members.length} members`;
+  return `cluster ${clusterId} responds: ${answering.length} of ${members.length} members`;
 }
 
 function probeSummary({ status, linearizable, serializable, alarms }: OwnProbe): string {
   const raised = alarms.length === 0 ? '' : `; alarms: ${alarms.join(', ')}`;
-  if (!('memberId' in status)) return `etcd does not answer (${status.code})${raised}`;
+  if (!('memberId' in status)) return `etcd is unresponsive (${status.code})${raised}`;
   const role = status.learner ? ' as a learner' : '';
-  if (serializable !== 'ok') return `etcd serves no reads (${serializable.code})${raised}`;
+  if (serializable !== 'ok') return `etcd is not serving reads (${serializable.code})${raised}`;
   return linearizable === 'ok'
-    ? `etcd serves${role}, and quorum is held${raised}`
-    : `etcd serves${role}, but reads through quorum fail (${linearizable.code})${raised}`;
+    ? `etcd is serving${role} and has quorum${raised}`
+    : `etcd is serving${role}, but linearizable reads fail (${linearizable.code})${raised}`;
 }
 
 function membersSummary({ members, statuses }: MembersObservation): string {
   const silent = members.filter(({ id }) => statuses[id] === undefined);
   const leader = leaderStatus(statuses);
   const leads = members.find(({ id }) => id === leader?.memberId)?.name;
-  const but = silent.length === 0 ? '' : `, not ${silent.map(nameOrId).join(', ')}`;
+  const but = silent.length === 0 ? '' : ` (unreachable: ${silent.map(nameOrId).join(', ')})`;
   const learners = members.filter(({ learner }) => learner).map(nameOrId);
   return [
-    `${members.length - silent.length} of ${members.length} members answer${but}`,
-    leads === undefined ? 'nobody leads' : `${leads} leads`,
-    ...(learners.length === 0 ? [] : [`learning: ${learners.join(', ')}`]),
+    `${members.length - silent.length} of ${members.length} members respond${but}`,
+    leads === undefined ? 'no leader' : `${leads} is the leader`,
+    ...(learners.length === 0 ? [] : [`learners: ${learners.join(', ')}`]),
   ].join('; ');
 }
 
@@ -116,7 +123,7 @@ function outcomeOf(output: unknown): string {
   if (typeof output !== 'object' || output === null || !('kind' in output)) return '';
   if (output.kind === 'done') return ': done';
   if (output.kind === 'busy' && 'holder' in output)
-    return `: busy, the lock of ${String(output.holder)} still stands`;
+    return `: busy, ${String(output.holder)} holds the lock`;
   if (output.kind === 'failed' && 'fault' in output) return `: ${problemOf(output.fault)}`;
   if (output.kind !== 'refused' || !('refusal' in output)) return '';
   const { refusal } = output;
@@ -127,5 +134,5 @@ function outcomeOf(output: unknown): string {
 
 function problemOf(fault: unknown): string {
   const isFault = typeof fault === 'object' && fault !== null && 'message' in fault;
-  return isFault ? String((fault as Fault).message) : 'for an unknown reason';
+  return isFault ? String((fault as Fault).message) : 'unknown cause';
 }

@@ -66,7 +66,7 @@ export class Inspection {
   /** @throws Error before the first step. */
   report({ status, timers, recording, since = 0 }: InspectInputs): InspectReport {
     const snapshot = this.#snapshot;
-    if (snapshot === null) throw new Error('the node has not begun yet');
+    if (snapshot === null) throw new Error('the node has not started yet');
     const { decision } = snapshot.context;
     const nowMs = this.#clock.nowMs();
     return {

@@ -58,9 +58,9 @@ export function logSteps(
       const why = reasonOf(effect);
       if (why === null) continue;
       if (effect.id === 'endBeforeRestart') {
-        log.info({ rule: why.rule }, sentence(`etcd is restarted: ${why.sentence}`));
+        log.info({ rule: why.rule }, sentence(`restarting etcd: ${why.sentence}`));
       }
-      log.debug({ effect: effect.id, rule: why.rule, reason: why.sentence }, 'Effect begins.');
+      log.debug({ effect: effect.id, rule: why.rule, reason: why.sentence }, 'Effect started.');
     }
     if (event.type === 'etcd.exited') logExit(log, snapshot, sentence);
     // A fatal failure is logged only once, as the error that the node exits with.
@@ -68,11 +68,11 @@ export function logSteps(
     if (event.type.startsWith('xstate.error.actor.') && !snapshot.matches('failed')) {
       const fault = event['error'];
       const isOfDisk = snapshot.matches('awaitingDisk') && context.fault !== null;
-      const what = isOfDisk ? `it is tried again: ${context.fault.message}` : messageOf(fault);
+      const what = isOfDisk ? `will retry: ${context.fault.message}` : messageOf(fault);
       log[isNew ? 'warn' : 'debug']({ effect: event['actorId'], fault }, sentence(what));
     }
     if (event.type === 'xstate.done.actor.keepRecord') {
-      const said = 'The cluster’s record was gone, or not its own: it is written anew.';
+      const said = 'Rewrote the cluster record, which was missing or belonged to another cluster.';
       log.warn({ rule: 'S22', record: event['output'] }, said);
     }
     const outcome = changeIn(event['output']);
@@ -98,9 +98,9 @@ function logExit(log: Log, snapshot: NodeSnapshot, sentence: (text: string) => s
   if (lastExit === null) return;
   const { kind } = lastExit;
   if (kind === 'removed-from-cluster' && leftByOrder({ id: identity.memberId }, identity)) {
-    log.info({ kind }, 'This member left the cluster, as it was told to.');
+    log.info({ kind }, 'This member left the cluster as requested.');
   } else if (snapshot.matches({ active: { running: { etcd: 'obstructed' } } })) {
-    const text = `${sentence(lastExit.sentence)} etcd is down until that is mended.`;
+    const text = `${sentence(lastExit.sentence)} etcd stays down until this is fixed.`;
     log.warn({ kind, whatHelps: stuck(snapshot)?.command }, text);
   } else if (refusesSettings(snapshot.context) && !snapshot.context.fallback?.hasServed) {
     const { version } = lastRequestedSettings(identity);
@@ -142,7 +142,10 @@ function repeatedFailureFilter(): (entry: DriverEntry) => boolean {
 function ignoredSizeMessage({ settings, identity }: NodeContext): string | null {
   const { requiredSize, memberId } = identity;
   if (memberId === null || settings.requiredSize === requiredSize) return null;
-  return `-n ${settings.requiredSize} is not heeded: the cluster is of ${requiredSize}, which "e2d cluster set --size ${settings.requiredSize}" changes.`;
+  return (
+    `Ignoring -n ${settings.requiredSize}, because the cluster size is ${requiredSize}. Run ` +
+    `"e2d cluster set --size ${settings.requiredSize}" to change it.`
+  );
 }
 
 /** Adds a full stop, and capitalizes the text unless it begins with a name. */
@@ -159,7 +162,7 @@ function namesIn({ identity, peers, strangers }: NodeContext): readonly string[]
 
 function messageOf(fault: unknown): string {
   const isFault = typeof fault === 'object' && fault !== null && 'message' in fault;
-  return isFault ? String(fault.message) : 'an effect failed, and nothing is known of why';
+  return isFault ? String(fault.message) : 'an operation failed for an unknown reason';
 }
 
 function changeIn(output: unknown): ChangeOutcome | null {
@@ -191,20 +194,20 @@ function wordsOf(
   { effect, context }: { readonly effect: unknown; readonly context: NodeContext },
 ): string {
   if ('holder' in outcome && outcome.holder === context.identity.name) {
-    return 'The lock of an earlier attempt of this node still stands, and runs out by itself.';
+    return 'This node still holds the lock from an earlier attempt. It expires automatically.';
   }
   if (effect === 'freeSpace') {
     const why = reasonIn(outcome);
-    return `No room could be made in the database yet: it is tried again${why && ` (${why})`}.`;
+    return `Cannot free space in the database yet${why && ` (${why})`}. Will retry.`;
   }
   switch (outcome.kind) {
     case 'done':
-      return `The cluster has these members now: ${outcome.members.map(memberName).toSorted().join(', ')}.`;
+      return `The members are now ${outcome.members.map(memberName).toSorted().join(', ')}.`;
     case 'refused':
-      return `The member list stays: ${outcome.refusal.sentence}.`;
+      return `Membership change refused: ${outcome.refusal.sentence}.`;
     case 'busy':
-      return `The member list stays for now: ${outcome.holder} changes something.`;
+      return `Membership change postponed: ${outcome.holder} is making another change.`;
     case 'failed':
-      return `The member list could not be changed, and it is tried again: ${outcome.fault.message}.`;
+      return `Membership change failed, and will be retried: ${outcome.fault.message}.`;
   }
 }

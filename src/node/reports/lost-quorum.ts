@@ -52,7 +52,9 @@ function atOldAddress({ identity: { movedFrom }, peers }: NodeContext): WaitRepo
       : `swap the addresses of this machine and ${heir.name}, which has ${host} now, and restart both`;
   return {
     rule: 'S10',
-    sentence: `quorum is lost, and the others look for this member at its old address ${movedFrom}`,
+    sentence:
+      'quorum is lost, and the other members still expect this member at its old address ' +
+      `${movedFrom}`,
     ...advise(takeAction('repair-network', `If the addresses of all nodes have changed, ${way}.`)),
   };
 }
@@ -61,19 +63,21 @@ function atOldAddress({ identity: { movedFrom }, peers }: NodeContext): WaitRepo
 function localEtcdWithoutQuorum(context: NodeContext): WaitReport | null {
   const witnesses = witnessesNow(context);
   if (witnesses.length === 0) return null;
-  const sentence = `${ownTrouble(context)}; the cluster has quorum, by the word of ${namesOf(witnesses)}`;
+  const sentence =
+    `${ownTrouble(context)}. ` +
+    `The cluster still has quorum, according to ${namesOf(witnesses)}`;
   return { rule: null, sentence, command: null };
 }
 
 function ownTrouble(context: NodeContext): string {
   const { hasServed, hangExcuse } = context;
   if (ownStatus(context) !== null) {
-    return 'the etcd of this node does not reach the others, and catches up once it does';
+    return 'etcd on this node cannot reach its peers, and will catch up once it can';
   }
-  if (!hasServed) return 'the etcd of this node was started, and does not answer yet';
+  if (!hasServed) return 'etcd on this node has started, but is not responding yet';
   return hangExcuse === null
-    ? 'the etcd of this node does not answer, and e2d starts it again if it hangs'
-    : `the etcd of this node does not answer, and e2d leaves it as it is: ${hangExcuse}`;
+    ? 'etcd on this node is unresponsive. e2d restarts it if it is hung'
+    : `etcd on this node is unresponsive. e2d is not restarting it, because ${hangExcuse}`;
 }
 
 /**
@@ -118,15 +122,19 @@ function withoutMajority(context: NodeContext): WaitReport {
   const answering = voters.filter((voter) => !silent.includes(voter));
   const needed = quorumOf(voters.length);
   if (answering.length >= needed) {
-    const sentence = `quorum is lost, though ${namesOf(answering)} answer: they go on once they reach one another and have a leader`;
+    const sentence =
+      `quorum is lost, although enough voters respond (${namesOf(answering)}). Quorum returns ` +
+      'when they can reach each other and elect a leader';
     return { rule: 'S10', sentence, command: null };
   }
   const emptied = emptiedOf(voters, context);
   if (voters.length - emptied.length < needed) {
-    const count = `${answering.length} of ${voters.length} voters answer`;
+    const count = `${answering.length} of ${voters.length} voters reachable`;
     return {
       rule: 'S10',
-      sentence: `quorum is lost: ${count}, and ${needed} must; ${namesOf(emptied)} came back without data, so that nothing brings it back by itself`,
+      sentence:
+        `quorum is lost: ${count}, ${needed} needed. It will not return automatically, because ` +
+        `${namesOf(emptied)} came back without data`,
       command: null,
       ...(mayRebuild(context) && advise(runCommand(['recover']))),
     };
@@ -135,14 +143,23 @@ function withoutMajority(context: NodeContext): WaitReport {
   const missing = needed - answering.length;
   const heard = answering.length === 0 ? '' : ` (${namesOf(answering)})`;
   const away = silent.filter((voter) => !emptied.includes(voter));
-  const awaited = `${missing === away.length ? '' : `${missing} of `}${namesOf(away)}`;
-  const seen = tended.length === 0 ? '' : `; e2d sees to the etcd of ${namesOf(tended)}`;
+  const awaited = awaitedVoters(missing, away);
+  const seen =
+    tended.length === 0 ? '' : `. e2d is running on ${namesOf(tended)}, and is handling etcd there`;
   return {
     rule: 'S10',
-    sentence: `quorum is lost: ${answering.length} of ${voters.length} voters answer${heard}, and ${needed} must; it comes back by itself with ${awaited}${seen}`,
+    sentence:
+      `quorum is lost: ${answering.length} of ${voters.length} voters reachable${heard}, ` +
+      `${needed} needed. Quorum returns automatically when ${awaited} back${seen}`,
     command: null,
     ...recovery(context, answering.length + tended.length, voters.length),
   };
+}
+
+/** Returns `b is`, `b or c is`, `b and c are` or `2 of b, c and d are`. */
+function awaitedVoters(missing: number, away: readonly MemberReport[]): string {
+  if (missing === 1) return `${away.map((voter) => namesOf([voter])).join(' or ')} is`;
+  return `${missing === away.length ? '' : `${missing} of `}${namesOf(away)} are`;
 }
 
 /**
@@ -158,12 +175,14 @@ function withoutMembers(context: NodeContext): WaitReport {
   const isFull = present + withoutData(context).length >= voters;
   return {
     rule: 'S10',
-    sentence: `etcd serves nobody before it has read its data and a majority of the voters is there${describeOtherNodes(context)}${describeUnseenMembers(context)}`,
+    sentence:
+      'etcd cannot serve until it has loaded its data and a majority of the voters is ' +
+      `up${describeOtherNodes(context)}${describeUnseenMembers(context)}`,
     command: null,
     ...(advice !== null && isFull
       ? advise(
           runCommand(['recover'], {
-            when: 'Unless a machine that is down has data of this cluster',
+            when: "Unless a machine that is down has this cluster's data",
           }),
         )
       : advice),
@@ -178,19 +197,20 @@ function describeUnseenMembers({ data, identity, peers }: NodeContext): string {
     (url) => ![identity, ...peers].some(({ peerUrl }) => isSameAddress(peerUrl, url)),
   );
   if (unheard.length === 0) return '';
-  return `; nothing is heard of the member${unheard.length === 1 ? '' : 's'} at ${joinWithAnd(unheard)}`;
+  const members = unheard.length === 1 ? 'member' : 'members';
+  return `; no contact with the ${members} at ${joinWithAnd(unheard)}`;
 }
 
-/** Describes the other nodes as gossip shows them: `; b is here with data; c and d are away`. */
+/** Describes the other nodes as gossip shows them: `; b is up with data; c is unreachable`. */
 export function describeOtherNodes(context: NodeContext): string {
   const away = context.peers.filter(({ liveness }) => liveness !== 'alive');
   const groups = [
-    [comingBack(context), 'here with data'],
-    [withoutData(context), 'here without data'],
-    [context.peers.filter(isDamaged), 'here with damaged data'],
-    [context.peers.filter(isRemoved), 'here and removed from the cluster'],
-    [context.peers.filter(isCopy), 'here with a copy of a disk, which is not started'],
-    [away, 'away'],
+    [comingBack(context), 'up with data'],
+    [withoutData(context), 'up without data'],
+    [context.peers.filter(isDamaged), 'up with damaged data'],
+    [context.peers.filter(isRemoved), 'up, but removed from the cluster'],
+    [context.peers.filter(isCopy), 'up with a copied disk, which e2d will not start'],
+    [away, 'unreachable'],
   ] as const;
   return groups
     .filter(([peers]) => peers.length > 0)

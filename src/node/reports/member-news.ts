@@ -19,18 +19,20 @@ const lastsMs = 10_000;
 const troubles = {
   etcd: {
     begins: (name: string) =>
-      `the etcd of ${name} does not answer; its e2d does, and sees to it: "e2d status" there says how`,
-    ends: (name: string) => `the etcd of ${name} answers again`,
+      `etcd on ${name} is unresponsive. Its e2d is running and handling this. Run "e2d status" ` +
+      'there for details',
+    ends: (name: string) => `etcd on ${name} is responding again`,
   },
   stuck: {
     begins: (name: string) =>
-      `the etcd of ${name} does not answer, and a person is needed there: "e2d status" there says what for`,
-    ends: (name: string) => `the etcd of ${name} answers again`,
+      `etcd on ${name} is unresponsive, and needs an operator. Run "e2d status" there for details`,
+    ends: (name: string) => `etcd on ${name} is responding again`,
   },
   e2d: {
     begins: (name: string) =>
-      `the etcd of ${name} serves, but no e2d is heard beside it: nobody would start it again; start e2d there, or give it the gossip key of this node`,
-    ends: (name: string) => `an e2d is heard again beside the etcd of ${name}`,
+      `etcd on ${name} is serving, but its e2d is unreachable, so nothing would restart it ` +
+      "after a crash. Start e2d there, or give it this node's gossip key",
+    ends: (name: string) => `e2d on ${name} is reachable again`,
   },
 } as const;
 

@@ -47,11 +47,11 @@ export function metricsWhileWaiting(): string {
 }
 
 function upGauge(value: number): Gauge {
-  return gauge('e2d_up', 'Whether the e2d on this machine answers.', value);
+  return gauge('e2d_up', 'Whether e2d on this machine responds.', value);
 }
 
 function waitingGauge(value: number): Gauge {
-  return gauge('e2d_waiting', 'Whether the node waits for something.', value);
+  return gauge('e2d_waiting', 'Whether the node is waiting for something.', value);
 }
 
 /**
@@ -73,51 +73,59 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
   const healthy = members.filter(({ health }) => health === 'healthy');
   const known = members.length > 0;
   return [
-    info('e2d_info', 'Which e2d and which cluster this is.', {
+    info('e2d_info', 'Node name, e2d version, cluster ID and lineage.', {
       node: node.name,
       version: node.version,
       cluster: cluster.id ?? '',
       lineage: cluster.lineage ?? '',
     }),
-    info('e2d_state', 'The state of the node in its chart, and the path that led there.', {
+    info('e2d_state', 'Lifecycle state of the node, and the path that led to it.', {
       state: withoutRegions(node.state),
       path: node.path ?? '',
     }),
-    gauge('e2d_state_seconds', 'For how long it has been in its state.', node.sinceMs / 1000),
-    oneOf('e2d_quorum', 'Quorum, as this node sees it.', [quorumStates, quorum.state]),
-    gauge('e2d_leader', 'Whether this node leads.', leader === node.name ? 1 : 0),
-    gauge('e2d_required_cluster_size', 'Voters that there should be.', cluster.requiredSize),
+    gauge(
+      'e2d_state_seconds',
+      'Time that the node has been in its current state.',
+      node.sinceMs / 1000,
+    ),
+    oneOf('e2d_quorum', 'Quorum state as seen by this node.', [quorumStates, quorum.state]),
+    gauge('e2d_leader', 'Whether this node is the leader.', leader === node.name ? 1 : 0),
+    gauge('e2d_required_cluster_size', 'Required number of voters.', cluster.requiredSize),
     {
       name: 'e2d_members',
-      help: 'Members that the cluster has.',
+      help: 'Number of members, by role.',
       samples: known ? count(members) : [],
     },
     {
       name: 'e2d_members_healthy',
-      help: 'Members that answer and know a leader.',
+      help: 'Number of members that respond and have a leader.',
       samples: known ? count(healthy) : [],
     },
     gauge(
       'e2d_members_untended',
-      'Members that serve, and whose e2d is missing.',
+      'Number of serving members whose e2d is unreachable.',
       known ? membersWithoutE2d(report).length : null,
     ),
     ...observationGauges(report),
     ...databaseGauges(report),
     ...causeGauges(report),
-    gauge('e2d_safe_to_stop_one', 'Whether one more member may stop.', safeToStopOne.safe ? 1 : 0),
+    gauge(
+      'e2d_safe_to_stop_one',
+      'Whether one more member can stop safely.',
+      safeToStopOne.safe ? 1 : 0,
+    ),
     gauge(
       'e2d_paused',
-      'Whether a person has the cluster paused.',
+      'Whether a maintenance pause is active.',
       report.pause === undefined ? null : Number(report.pause !== null),
     ),
     waitingGauge(waitingFor === null ? 0 : 1),
     gauge(
       'e2d_needs_operator',
-      'Whether a person is needed, or may let the node go on.',
+      'Whether an operator is needed, or could unblock the node.',
       report.needsOperator === undefined ? null : Number(report.needsOperator),
     ),
-    gauge('e2d_warnings', 'Warnings in the status of this node.', warnings.length),
+    gauge('e2d_warnings', 'Number of warnings in the status of this node.', warnings.length),
   ];
 }
 
@@ -131,17 +139,17 @@ function observationGauges(report: StatusReport): readonly Gauge[] {
   return [
     gauge(
       'e2d_quorum_margin',
-      'Voters that may still fail before quorum is lost.',
+      'Number of voters that can fail without a loss of quorum.',
       isHeld ? quorumMargin(healthy.length, voters.length) : null,
     ),
     {
       name: 'e2d_decision',
-      help: 'The rule of the latest decision about the life of the node.',
+      help: 'Safety rule behind the latest lifecycle decision.',
       samples: decision?.rule ? [{ labels: { rule: decision.rule }, value: 1 }] : [],
     },
     {
       name: 'e2d_peers',
-      help: 'Other nodes, as gossip shows them.',
+      help: 'Number of peers, by gossip liveness.',
       samples: livenesses.map((liveness) => ({
         labels: { liveness },
         value: peers.filter((peer) => peer.liveness === liveness).length,
@@ -149,18 +157,18 @@ function observationGauges(report: StatusReport): readonly Gauge[] {
     },
     gauge(
       'e2d_members_asked_age_seconds',
-      'Time since the members were last asked.',
+      'Time since the members were last probed.',
       members.length > 0 ? seconds(membersAgeMs ?? undefined) : null,
     ),
     gauge(
       'e2d_members_silent_seconds',
-      'For how long the member that is silent longest has not answered.',
+      'Longest time that any member has been unreachable.',
       members.length > 0 ? Math.max(...silentMs) / 1000 : null,
     ),
     {
       ...gauge(
         'e2d_event_loop_delay_seconds_total',
-        'The sum of the delays of the event loop.',
+        'Total event loop delay.',
         seconds(node.loopDelayMs),
       ),
       isCounter: true,
@@ -172,15 +180,19 @@ function databaseGauges({ etcd: { alarms, room }, diskSpace }: StatusReport): re
   return [
     {
       name: 'e2d_etcd_alarm',
-      help: 'Alarms of etcd: under nospace it refuses every write.',
+      help: 'Active etcd alarms. With nospace, etcd rejects all writes.',
       samples: etcdAlarms.flatMap((alarm) =>
         alarms === null ? [] : { labels: { alarm }, value: Number(alarms.includes(alarm)) },
       ),
     },
-    gauge('e2d_database_size_bytes', 'What the database takes up on disk.', room?.sizeBytes),
-    gauge('e2d_database_in_use_bytes', 'How much of that is used.', room?.inUseBytes),
-    gauge('e2d_database_quota_bytes', 'The size at which it is full.', room?.quotaBytes),
-    gauge('e2d_disk_free_bytes', 'Free space on the disk of the data.', diskSpace?.freeBytes),
+    gauge('e2d_database_size_bytes', 'Size of the database on disk.', room?.sizeBytes),
+    gauge('e2d_database_in_use_bytes', 'Size of the database that is in use.', room?.inUseBytes),
+    gauge(
+      'e2d_database_quota_bytes',
+      'Database size at which etcd rejects writes.',
+      room?.quotaBytes,
+    ),
+    gauge('e2d_disk_free_bytes', 'Free space on the data disk.', diskSpace?.freeBytes),
     gauge('e2d_disk_needed_bytes', 'Free disk space that etcd needs.', diskSpace?.neededBytes),
   ];
 }
@@ -220,7 +232,7 @@ function causeGauges({ etcd, memberMetrics = [] }: StatusReport): readonly Gauge
 function certificateGauge({ certificates }: StatusReport): Gauge {
   return {
     name: 'e2d_certificate_left_seconds',
-    help: 'How long a certificate of this node is still good for.',
+    help: 'Time until a certificate of this node expires.',
     samples: certificates.map(({ role, leftMs }) => ({ labels: { role }, value: leftMs / 1000 })),
   };
 }
@@ -231,7 +243,7 @@ function certificateGauge({ certificates }: StatusReport): Gauge {
  */
 function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Gauge[] {
   if (snapshots === null) return [];
-  const state = oneOf('e2d_snapshot_state', 'What this node does for snapshots.', [
+  const state = oneOf('e2d_snapshot_state', 'Snapshot activity of this node.', [
     snapshotStates,
     snapshots.state,
   ]);
@@ -244,15 +256,15 @@ function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Ga
     state,
     gauge(
       'e2d_snapshot_interval_seconds',
-      'Time between two snapshots while the cluster changes.',
+      'Interval between snapshots while the data changes.',
       seconds(snapshots.intervalMs),
     ),
-    gauge('e2d_snapshot_failures', 'Snapshots that failed, one after the other.', failures),
+    gauge('e2d_snapshot_failures', 'Number of consecutive failed snapshots.', failures),
     gauge('e2d_snapshot_last_age_seconds', 'Age of the last snapshot.', seconds(last?.ageMs)),
     gauge('e2d_snapshot_last_revision', 'Revision of the last snapshot.', last?.revision),
-    gauge('e2d_snapshot_last_bytes', 'Size of the last snapshot as stored.', last?.storedBytes),
-    gauge('e2d_snapshot_behind_revisions', 'Revisions that are in no snapshot yet.', behind),
-    gauge('e2d_snapshot_retention_refused', 'Whether retention refused to remove any.', refused),
+    gauge('e2d_snapshot_last_bytes', 'Stored size of the last snapshot.', last?.storedBytes),
+    gauge('e2d_snapshot_behind_revisions', 'Number of revisions since the last snapshot.', behind),
+    gauge('e2d_snapshot_retention_refused', 'Whether the last pruning was refused.', refused),
     ...restoreTestGauges(snapshots),
     ...healthGauges(snapshots),
     ...changesGauges(snapshots),
@@ -281,24 +293,28 @@ function changesGauges({ changes }: SnapshotReport): readonly Gauge[] {
   const { revision, failures, ended, monthly, reachableFrom } = changes;
   const from = reachableFrom === null ? null : Date.parse(reachableFrom) / 1000;
   return [
-    gauge('e2d_changes_stored_revision', 'Last revision whose changes are stored.', revision),
-    gauge('e2d_changes_failures', 'Failures to store changes, one after the other.', failures),
+    gauge('e2d_changes_stored_revision', 'Latest revision in the change log.', revision),
+    gauge('e2d_changes_failures', 'Number of consecutive failed change log uploads.', failures),
     gauge(
       'e2d_changes_ended',
-      'Whether changes can be stored only behind another snapshot.',
+      'Whether continuous backup is waiting for a new snapshot.',
       Number(ended !== null),
     ),
     gauge(
       'e2d_changes_reachable_from_seconds',
-      'Unix time of the oldest moment that stored changes lead to.',
+      'Unix time of the earliest restore point in the change log.',
       from,
     ),
     gauge(
       'e2d_changes_monthly_requests',
-      'Requests to store changes with in a month at this rate.',
+      'Projected upload requests per month for continuous backup.',
       monthly.requests,
     ),
-    gauge('e2d_changes_monthly_bytes', 'Bytes that they bring into the store.', monthly.bytes),
+    gauge(
+      'e2d_changes_monthly_bytes',
+      'Projected bytes uploaded per month for continuous backup.',
+      monthly.bytes,
+    ),
   ];
 }
 
@@ -308,16 +324,16 @@ function restoreTestGauges({ proof, proofOverdue }: SnapshotReport): readonly Ga
   return [
     gauge(
       'e2d_snapshot_proven_age_seconds',
-      'Age of the latest proof by a restore; absent unless it succeeded.',
+      'Age of the last restore test. Absent unless it passed.',
       isProven ? seconds(proof.ageMs) : null,
     ),
-    gauge('e2d_snapshot_proven_rto_seconds', 'How long that restore took.', rto),
+    gauge('e2d_snapshot_proven_rto_seconds', 'Restore duration in the last restore test.', rto),
     gauge(
       'e2d_snapshot_proof_failed',
-      'Whether the latest proof failed.',
+      'Whether the last restore test failed.',
       proof === null ? null : Number(proof.outcome === 'failed'),
     ),
-    gauge('e2d_snapshot_proof_overdue', 'Whether it is too old.', Number(proofOverdue)),
+    gauge('e2d_snapshot_proof_overdue', 'Whether a restore test is overdue.', Number(proofOverdue)),
   ];
 }
 

@@ -27,15 +27,17 @@ export function pauseEvents(): (step: Pick<DriverEntry, 'atMs' | 'snapshot'>) =>
     if (pause === undefined || (pause === null && told === null)) return [];
     if (pause === null) {
       told = null;
-      const sentence = 'the cluster is not paused any more: e2d tends it again';
+      const sentence = 'the maintenance pause has ended, and e2d manages the cluster again';
       return [{ level: 'warn', news: 'cluster.resumed', rule: 'S14', sentence }];
     }
     const words = byWhom(pause);
     if (told?.words === words && atMs - told.atMs < remindEveryMs) return [];
     told = { words, atMs };
     const paused = `the cluster is paused${howLong(pause, wholeSeconds)} ${words}`;
-    const until = pause.isEndless ? 'until' : 'until then or until';
-    const sentence = `${paused}: e2d changes nothing in it, and replaces no member, ${until} "e2d cluster resume"`;
+    const until = pause.isEndless ? 'until' : 'until the pause expires or';
+    const sentence =
+      `${paused}. e2d makes no changes and replaces no members ${until} you run ` +
+      '"e2d cluster resume"';
     return [{ level: 'warn', news: 'cluster.paused', rule: 'S14', sentence }];
   };
 }

@@ -10,6 +10,12 @@ export function rivalWarning(context: NodeContext): string | null {
   const rivals = rivalsOf(context);
   if (rivals.length === 0) return null;
   const named = rivals.map(({ name, clusterId }) => `${name} (cluster ${clusterId})`).join(', ');
-  const when = rivals.some(runsWithQuorum) ? 'takes writes' : 'once it has quorum, takes writes';
-  return `another cluster of the same origin is alive, and ${when} beside this one (rule S15): ${named}; the one that an operator gave up ends by itself once the other confirms it, and if neither ends, stop the one that is not wanted`;
+  const when = rivals.some(runsWithQuorum)
+    ? 'accepts writes'
+    : 'will accept writes once it has quorum';
+  return (
+    `another cluster of the same origin is running and ${when} (split brain, rule S15): ` +
+    `${named}. A cluster that an operator replaced stops automatically once the new one ` +
+    'confirms this. If neither stops, stop the one that you do not want'
+  );
 }

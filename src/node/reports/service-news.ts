@@ -26,7 +26,7 @@ function serving(): Teller {
     toldPid = pid;
     const version = ownStatus({ probe })?.version;
     const etcd = version === undefined ? 'etcd' : `etcd ${version}`;
-    const sentence = `${etcd} serves clients at ${settings.clientUrl}`;
+    const sentence = `${etcd} is serving clients at ${settings.clientUrl}`;
     return { level: 'info', news: 'etcd.serves', sentence };
   };
 }
@@ -38,7 +38,11 @@ function leading(): Teller {
     const leader = context.observation?.members.find(({ id }) => id === leaderId);
     if (leader === undefined || leaderId === told) return null;
     told = leaderId;
-    return { level: 'info', news: 'leader.changed', sentence: `${leader.name || leader.id} leads` };
+    return {
+      level: 'info',
+      news: 'leader.changed',
+      sentence: `${leader.name || leader.id} is the leader`,
+    };
   };
 }
 
@@ -60,7 +64,9 @@ function joining(): Teller {
       if (!member.learner && member.name === '') return [];
       const isKnown = known !== undefined && (known.learner || known.name !== '');
       if (isKnown && known.learner === member.learner) return [];
-      const became = member.learner ? 'joined, and catches up as a learner' : 'joined, and votes';
+      const became = member.learner
+        ? 'joined as a learner, and is catching up'
+        : 'joined as a voter';
       return [{ level: 'info', news: 'member.joined', sentence: `${who} ${became}` }];
     });
   };

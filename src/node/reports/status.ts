@@ -182,7 +182,8 @@ function allWarnings(
     ...searchWarnings(snapshot, inputs),
     ...untended.map(
       (member) =>
-        `member ${namesOf([member])} serves, but its e2d is missing, or has another gossip key: nobody would start that etcd again`,
+        `etcd on ${namesOf([member])} is serving, but its e2d is down or has another gossip ` +
+        'key, so nothing would restart it after a crash',
     ),
     ...certificateWarnings(snapshot),
     ...snapshotWarnings(snapshots),
@@ -223,10 +224,10 @@ function searchWarnings(
   if (search === null || hasTag('serving') || isWithOthers) return [];
   const { own, silent, seeksNobody } = search;
   if (silent.length > 0) {
-    return [`no peer is heard at ${joinWithAnd(silent)}; this one is to be found at ${own}`];
+    return [`no peer responds at ${joinWithAnd(silent)}. This node's gossip address is ${own}`];
   }
   return seeksNobody && context.peers.length === 0
-    ? [`no other node is named or found, only this one: ${own}`]
+    ? [`no peers are configured or discovered, only this node (${own})`]
     : [];
 }
 
@@ -238,13 +239,15 @@ function warningsOfPeers({ peers }: NodeContext): readonly string[] {
   return [
     ...alive
       .filter(({ snapshotsFail }) => snapshotsFail)
-      .map(({ name }) => `the snapshots that ${name} takes fail: "e2d status" there says why`),
+      .map(({ name }) => `snapshots on ${name} are failing. Run "e2d status" there for the cause`),
     ...alive
       .filter(({ certificatesEnd }) => certificatesEnd)
-      .map(({ name }) => `the certificates of ${name} run out: "e2d status" there says what to do`),
+      .map(
+        ({ name }) => `certificates on ${name} are expiring. Run "e2d status" there for details`,
+      ),
     ...alive
       .filter(isStuck)
-      .map(({ name }) => `${name} waits for a person: "e2d status" there says what for`),
+      .map(({ name }) => `${name} needs an operator. Run "e2d status" there for details`),
   ];
 }
 
@@ -259,15 +262,13 @@ function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
   const refused =
     etcdHasOutdatedCas(context) && lastTurn?.kind === 'refused' ? [lastTurn.refusal.sentence] : [];
   return [
-    ...refused.map((sentence) => `etcd waits to be restarted for other authorities: ${sentence}`),
+    ...refused.map((sentence) => `etcd needs a restart to load the changed CAs, but ${sentence}`),
     ...(fault === null || (fault.work === 'order' && !isOrdered)
       ? []
       : fault.work === 'order'
-        ? [`this node cannot do as was ordered of every etcd: ${fault.message}`]
+        ? [`this node cannot apply the desired settings or version: ${fault.message}`]
         : [`a restart of etcd did not complete: ${fault.message}`]),
-    ...(fileStoreError
-      ? [`the certificates are not as they should be: ${fileStoreError.message}`]
-      : []),
+    ...(fileStoreError ? [`cannot update the certificates: ${fileStoreError.message}`] : []),
   ];
 }
 
@@ -381,19 +382,22 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
     const witness = witnessesNow(context)[0];
     const reason =
       witness === undefined
-        ? 'quorum is not held, or not known to be'
-        : `the etcd of this node does not serve, and cannot tell: ask ${witness.name}`;
+        ? 'quorum is lost or unknown'
+        : `etcd on this node is not serving, so check on ${witness.name}`;
     return { safe: false, reason };
   }
   if (corruptWarning(context) !== null) {
-    return { safe: false, reason: 'the data of one member differs from that of the others' };
+    return { safe: false, reason: 'the data of one member differs from the others' };
   }
   const voters = votersOf(observation.members).length;
   const healthy = healthyVoters(observation.members, observation.statuses).length;
   const margin = quorumMargin(healthy, voters);
   return margin >= 1
     ? { safe: true, reason: `${healthy} of ${voters} voters are healthy` }
-    : { safe: false, reason: `${healthy} of ${voters} voters are healthy, and all are needed` };
+    : {
+        safe: false,
+        reason: `${healthy} of ${voters} voters are healthy, and quorum needs all of them`,
+      };
 }
 
 /** The time after which a failure is left out of the status; the log still has it. */
@@ -415,12 +419,13 @@ function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly 
   const hang =
     context.hangExcuse === null
       ? []
-      : [`etcd does not answer, and is not ended for it: ${context.hangExcuse}`];
+      : [`etcd is unresponsive. e2d is not restarting it, because ${context.hangExcuse}`];
   const claims = context.refusedClaims
     .slice(-1)
     .map(
       ({ name, problem }) =>
-        `${name} says in gossip that this cluster is to go back, and is not believed (rule S2): ${problem}`,
+        `ignoring an unconfirmed rollback request that ${name} sent by gossip (rule S2): ` +
+        `${problem}`,
     );
   const standing = [corruptWarning, shutOutWarning, rivalWarning, olderCopyWarning]
     .concat([storeWarning, tlsMigrationBlocker, controlWarning])
@@ -452,7 +457,7 @@ function databaseSizeWarnings(
   room: QuotaUsageReport | null,
 ): readonly string[] {
   if (writesAreRefused(context)) {
-    return ['the database is full, and etcd refuses every write (its alarm nospace)'];
+    return ['the database is full, so etcd rejects all writes (etcd alarm: nospace)'];
   }
   const warnings = [
     almostFullWarning(room, context) ?? highUsageWarning(room),
@@ -466,7 +471,7 @@ function olderCopyWarning({ data, pid }: NodeContext): string | null {
   const lacking = pid === null ? null : describeOlderCopy(data);
   return lacking === null
     ? null
-    : `${lacking}, when this node was started: look at "e2d snapshot list" for what came after`;
+    : `this node started although ${lacking}. Run "e2d snapshot list" to look for later writes`;
 }
 
 /** S22: warns of nodes with the same node id: they are copies of one machine. */
@@ -477,5 +482,8 @@ function duplicateNodeWarnings({ identity, peers }: NodeSnapshot['context']): re
   );
   if (copies.length === 0) return [];
   const named = copies.map(({ name, peerUrl }) => `${name} at ${peerUrl}`).join(' and ');
-  return [`${named} are copies of one node (${copies[0]?.nodeId}): give all but one an empty disk`];
+  return [
+    `${named} are clones of the same node (${copies[0]?.nodeId}). Give all but one of them an ` +
+      'empty disk',
+  ];
 }

@@ -4,7 +4,5 @@ import type { NodeContext } from '../../../machines/context.ts';
 export function strangersWarning({ strangers }: Pick<NodeContext, 'strangers'>): readonly string[] {
   if (strangers.length === 0) return [];
   const names = strangers.map(({ name, clusterId }) => `${name} (cluster ${clusterId})`);
-  return [
-    `nodes of other clusters share this gossip, and have no say here (S22): ${names.join(', ')}`,
-  ];
+  return [`ignoring nodes of other clusters in this gossip pool (S22): ${names.join(', ')}`];
 }

@@ -55,8 +55,8 @@ function unrestored(snapshot: NodeSnapshot): WaitReport | null {
   const { planStep, fault, order, identity } = snapshot.context;
   if (snapshot.matches({ active: { restoringFromSnapshot: 'faltering' } })) {
     const isDropped = order?.kind === 'goBack' && identity.plan === null;
-    const next = isDropped ? 'the order is dropped' : 'is tried again';
-    const sentence = `a step of the restore failed, and ${next}: ${fault?.message ?? 'nothing is known of why'}`;
+    const next = isDropped ? 'the request is cancelled' : 'will be retried';
+    const sentence = `a step of the restore failed, and ${next}: ${fault?.message ?? 'unknown cause'}`;
     // Other requests are dropped after a failure, so their cause does not keep the node waiting.
     const isRetried = order === null || order.kind === 'approve';
     const free = takeAction('repair-disk', 'Free disk space. The restore continues automatically.');
@@ -71,7 +71,7 @@ function unrestored(snapshot: NodeSnapshot): WaitReport | null {
   if (isFetching && fault?.code === 'E2D_CHAIN_BROKEN') {
     return {
       rule: 'S1',
-      sentence: `the store is looked at again: ${fault.message}`,
+      sentence: `checking the backup store again: ${fault.message}`,
       command: null,
       ...backupRemedies(snapshot.context),
     };
@@ -160,7 +160,9 @@ function withoutEtcd(snapshot: NodeSnapshot): WaitReport | null {
   const { lastExit, failedStarts } = snapshot.context;
   const isDown = snapshot.matches({ active: { running: { etcd: 'backingOff' } } });
   if (!isDown || lastExit === null) return null;
-  const sentence = `etcd is down, and is started again after a pause (failed starts: ${failedStarts}; how it last ended: ${lastExit.sentence})`;
+  const sentence =
+    `etcd is down, and will be restarted after a delay (failed starts: ${failedStarts}; last ` +
+    `exit: ${lastExit.sentence})`;
   return { rule: 'S9', sentence, command: null };
 }
 
@@ -170,7 +172,9 @@ function withoutVote(snapshot: NodeSnapshot): WaitReport | null {
   );
   if (!isLearner) return null;
   const { learnerLagMaxEntries } = snapshot.context.settings.policy;
-  const sentence = `this learner votes once the members say that it has stayed within ${learnerLagMaxEntries} entries of their leader`;
+  const sentence =
+    `this learner is promoted to a voter once it stays within ${learnerLagMaxEntries} entries ` +
+    'of the leader';
   const wait = { rule: 'S13', sentence, command: null } as const;
   // A learner cannot list the members itself, and finds a voter to ask only through gossip.
   if (snapshot.context.peers.some(runsWithQuorum)) return wait;
@@ -189,7 +193,7 @@ function pendingRollbackWait(snapshot: NodeSnapshot): WaitReport | null {
   if (step.kind !== 'wait') return null;
   return {
     rule: 'S4',
-    sentence: `this node agreed that its cluster goes back, and serves on until then: ${step.reason}`,
+    sentence: `this node agreed to a rollback, and keeps serving until it starts: ${step.reason}`,
     ...wayOut(snapshot.context),
   };
 }
@@ -201,7 +205,9 @@ function unableToGoBack(snapshot: NodeSnapshot): WaitReport | null {
   if (!snapshot.matches({ active: 'running' }) || failedRestores === 0 || !orderer) return null;
   return {
     rule: 'S4',
-    sentence: `${orderer.name} has the cluster go back, and this node, which serves on, could not get the snapshot ready, and tries again: ${fault?.message ?? 'nothing is known of why'}`,
+    sentence:
+      `a rollback was requested on ${orderer.name}, but this node could not prepare the ` +
+      `snapshot. It keeps serving and will retry: ${fault?.message ?? 'unknown cause'}`,
     command: null,
   };
 }
@@ -232,7 +238,7 @@ export function stuck({
   }
   return {
     rule: null,
-    sentence: lastExit?.sentence ?? 'etcd cannot be started as it is',
+    sentence: lastExit?.sentence ?? 'etcd cannot start',
     ...advise(
       lastExit?.kind === 'bad-flags'
         ? takeAction('change-flags', 'Correct --etcd-extra-args, and restart e2d.')

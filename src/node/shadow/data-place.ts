@@ -42,7 +42,7 @@ export class DataPlace {
     await mkdir(dirname(this.#path), { recursive: true });
     const note = { dataDir, ...(await diskOf(dataDir, dirname(this.#path))), isHere };
     await writeFileAtomically(this.#path, `${JSON.stringify(note)}\n`);
-    return isHere ? null : `etcd runs, and its data is not in ${dataDir}`;
+    return isHere ? null : `etcd is running, but its data is not in ${dataDir}`;
   }
 
   /** Returns why an empty data dir does not prove that the data is lost, or null. */
@@ -52,10 +52,10 @@ export class DataPlace {
     if (note === undefined || note.dataDir !== this.#dataDir) return null;
     if (note.isHere)
       return findMissingDiskByMarks(this.#dataDir, [{ mark: note, path: this.#path }]);
-    const problem = `the etcd that ran here did not have its data in ${this.#dataDir}`;
+    const problem = `the data of the etcd that ran here was not in ${this.#dataDir}`;
     return { problem, remedy: dataDirRemedy };
   }
 }
 
 /** The remedy if the data is elsewhere. */
-export const dataDirRemedy = 'give --data-dir the folder that has "member" in it now';
+export const dataDirRemedy = 'set --data-dir to the directory that now contains "member"';

@@ -94,18 +94,20 @@ function observedEtcdEffects(
       onWish('stopEtcd', request);
       const look = async () => {
         const { kind } = await host.neighbour();
-        if (kind === 'answers' && !hasServed) throw new Error('etcd answers after all');
+        if (kind === 'answers' && !hasServed) throw new Error('etcd started responding');
         return kind === 'gone' ? null : undefined;
       };
       return awaitObservedEffect(look, { clock, signal });
     },
     endHungEtcd: async (request, signal) => {
-      if ((await host.neighbour()).kind === 'gone') return { spared: 'no etcd runs' };
+      if ((await host.neighbour()).kind === 'gone') return { spared: 'etcd is not running' };
       const excuse = reasonNotToKill(await host.vitalSigns(resources.etcd), request.hasServed);
       if (excuse !== null) return { spared: excuse };
       onWish('endHungEtcd', request);
       const look = async () =>
-        (await host.neighbour()).kind === 'answers' ? { spared: 'it answers again' } : undefined;
+        (await host.neighbour()).kind === 'answers'
+          ? { spared: 'it is responding again' }
+          : undefined;
       return awaitObservedEffect(look, { clock, signal });
     },
   };
@@ -207,7 +209,7 @@ async function changeMade(
   return undefined;
 }
 
-const backAgain = { code: 'overtaken', message: 'the member was back' };
+const backAgain = { code: 'overtaken', message: 'the member came back' };
 
 function observedSpaceEffects(
   resources: ShadowResources,

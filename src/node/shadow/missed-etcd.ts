@@ -10,6 +10,6 @@ export function withMissedEtcd(report: StatusReport): StatusReport {
     ...report,
     etcd: { ...report.etcd, state: 'stopped' },
     waitingFor: null,
-    next: 'nothing by e2d, which only observes: no etcd runs here, and e2d would have started it',
+    next: 'nothing in observe mode. etcd is not running here, and e2d would have started it',
   };
 }

@@ -76,6 +76,7 @@ async function lookAt(
 
 /** Returns the part of the message that names the cause and does not vary between attempts. */
 function causeIn(message: string): string {
-  const [cause = 'it hangs up'] = /alert [a-z ]+|[^:(]*certificate.*?(?=\)?$)/.exec(message) ?? [];
+  const [cause = 'it closes the connection'] =
+    /alert [a-z ]+|[^:(]*certificate.*?(?=\)?$)/.exec(message) ?? [];
   return cause.trim();
 }

@@ -41,7 +41,7 @@ async function inferExitReason(
   { endpoints, voters, own }: ShadowResources,
   owner: DataOwner | null,
 ): Promise<EtcdExitReason> {
-  const sentence = `nobody listens at ${own.url} any more`;
+  const sentence = `nothing is listening at ${own.url} any more`;
   const urls = voters.filter(({ id }) => id !== owner?.memberId).flatMap((one) => one.clientUrls);
   for (const url of urls) {
     const list = await endpoints

@@ -39,7 +39,7 @@ import { neighbourAt$ } from './neighbour.ts';
 import { createShadowObservers } from './observers.ts';
 import { activeMarkerPath, ShadowHost } from './shadow-host.ts';
 
-const onlyObserves = 'e2d only observes here, and changes nothing (--observe)';
+const onlyObserves = 'e2d is in observe mode (--observe), and changes nothing';
 
 type ShadowParts = Pick<RunParts, 'stop' | 'control'>;
 
@@ -55,7 +55,7 @@ export async function runShadow(
   try {
     await refuseActingState(config);
     await control.takeStateDir(config.stateDir);
-    log.info(`${onlyObserves}. What it would do is recorded in ${config.stateDir}.`);
+    log.info(`${onlyObserves}. The actions that it would take are recorded in ${config.stateDir}.`);
     const touch: Touch = { vainLives: 0 };
     while (!stop.orderly.aborted) {
       const owned = new Owned();
@@ -80,9 +80,9 @@ async function refuseActingState({ stateDir }: NodeConfig): Promise<void> {
     () => false,
   );
   if (!isThere) return;
-  throw new E2dError(`${stateDir} is the state dir of an e2d that does more than to observe.`, {
+  throw new E2dError(`${stateDir} is the state directory of an e2d that is not in observe mode.`, {
     code: 'E2D_STATE_DIR',
-    remedy: 'Give --observe a --state-dir of its own.',
+    remedy: 'Use a separate --state-dir with --observe.',
   });
 }
 
@@ -146,7 +146,9 @@ async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
   whenAborted(stop.orderly, end, over);
   whenAborted(stop.hurry, () => driver.send({ type: 'operator.hurry.requested' }), over);
   const onLost = () => {
-    log.info('Another manager went on in a way that e2d would not have: it looks at it anew.');
+    log.info(
+      'The other manager did something that e2d would not have done. Restarting the observation.',
+    );
     end();
   };
   const watched = { snapshot: () => driver.snapshot, neighbour: () => host.neighbour(), onLost };

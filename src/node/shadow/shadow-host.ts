@@ -63,8 +63,8 @@ export class ShadowHost implements ReadOnlyHost {
     if (neighbour.kind === 'gone' || neighbour.hangsUp === undefined) return null;
     const { clientAdvertise } = this.#config.urls;
     return (
-      `etcd at ${clientAdvertise} does not let e2d see it (${neighbour.hangsUp}): ` +
-      'give the certificates that it accepts, and as --host the name that its own has'
+      `etcd at ${clientAdvertise} rejects connections from e2d (${neighbour.hangsUp}). Pass ` +
+      'certificates that etcd accepts, and set --host to a name in its certificate'
     );
   }
 
@@ -103,7 +103,7 @@ export class ShadowHost implements ReadOnlyHost {
       // A container hides etcd's process, but not its address.
       pid: found?.pid ?? 0,
       exited: new Promise(() => undefined),
-      stop: () => Promise.reject(new Error('a shadow has nothing to stop etcd with')),
+      stop: () => Promise.reject(new Error('e2d cannot stop etcd in observe mode')),
       release: () => undefined,
     };
   }
