@@ -60,11 +60,11 @@ async function renewExpiredCertificates(
 ): Promise<boolean> {
   if (tls === null) return false;
   const late = await renewExpired({ tls, caKeyFile, now }).catch((problem: unknown) => {
-    log.warn(`The certificates cannot be renewed: ${textOf(problem)}`);
+    log.warn(`Cannot renew the certificates: ${textOf(problem)}`);
     return [];
   });
   if (late.length === 0) return false;
-  log.warn(`The certificates (${late.join(', ')}) had run out; --ca-key has renewed them.`);
+  log.warn(`Renewed the expired certificates (${late.join(', ')}) with --ca-key.`);
   return true;
 }
 
@@ -151,7 +151,7 @@ function told(flaws: readonly Flaw[]): string {
   const [only] = flaws;
   if (flaws.length === 1 && only !== undefined) return only.sentence;
   const list = flaws.map(({ sentence }) => `\n  - ${sentence}`).join('');
-  return `${flaws.length} things are wrong with the certificates:${list}`;
+  return `The certificates have ${flaws.length} problems:${list}`;
 }
 
 function remedies(flaws: readonly Flaw[]): string {

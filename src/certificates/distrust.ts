@@ -75,10 +75,10 @@ async function findCertificateRejection(
   const { id, url, problem, refusedBy } = first;
   const told =
     refusedBy === 'this'
-      ? `${id} shows at ${url} a certificate that this node does not accept`
-      : `${id} does not accept at ${url} the certificate of this node`;
+      ? `this node rejects the certificate of ${id} at ${url}`
+      : `${id} at ${url} rejects this node's certificate`;
   const sentence =
-    `${told} (${problem}): if the authority of the cluster was changed while this node was away, ` +
-    'give it the present one and certificates of it';
+    `${told} (${problem}). If the CA was rotated while this node was down, install the current ` +
+    'CA and certificates signed by it';
   return { sentence, peers };
 }

@@ -18,23 +18,27 @@ export function expiryAdvice(expiring: Expiring, now: Date): string {
   const { path, certificates, signedBy, renewedFrom, caKeyFile } = expiring;
   if (signedBy === null) {
     return certificates.some((one) => expiryOf([one], now)?.stage === null)
-      ? 'the file has one that lasts longer, too; take the old one out once no certificate needs it'
+      ? 'the file also has a CA that is valid for longer. Remove the old CA once no ' +
+          'certificate needs it'
       : newAuthority(expiring, certificates, now);
   }
   if (renewedFrom !== null && !certificates.some((one) => hasEnded(one, now))) {
-    return `it is renewed by itself from ${inSeconds(renewedFrom)} on`;
+    return `it will be renewed automatically from ${inSeconds(renewedFrom)}`;
   }
   const [leaf] = certificates;
   const mayLastLonger = signedBy.certificates.some(
     ({ notAfter }) => leaf === undefined || notAfter > leaf.notAfter,
   );
   if (!mayLastLonger) {
-    return `its authority lasts no longer: ${newAuthority(expiring, signedBy.certificates, now)}`;
+    return (
+      'renewal cannot extend it beyond its CA, so ' +
+      `${newAuthority(expiring, signedBy.certificates, now)}`
+    );
   }
   const command = `e2d pki renew ${shellWord(path)} --ca-cert ${shellWord(signedBy.path)} --ca-key`;
   return renewedFrom !== null && caKeyFile !== null
     ? `renew it with "${command} ${shellWord(caKeyFile)}"`
-    : `renew it with "${command} ca.key", where ca.key is the private key of that authority`;
+    : `renew it with "${command} ca.key", where ca.key is the CA's private key`;
 }
 
 /**
@@ -47,17 +51,18 @@ function newAuthority(
   now: Date,
 ): string {
   const files = '--ca-cert new.crt --ca-key new.key';
-  const made = `make a new authority with "e2d pki init --name ${freeName(present)} ${files}"`;
+  const made = `create a new CA with "e2d pki init --name ${freeName(present)} ${files}"`;
   if (present.every((one) => hasEnded(one, now))) {
     return (
-      `${made}, issue certificates for each node with "e2d pki gencerts ${files} --output-dir ` +
-      'NODE --hosts HOST", and replace the files of all nodes by these and new.crt'
+      `${made}, issue certificates for each node with ` +
+      `"e2d pki gencerts ${files} --output-dir NODE --hosts HOST", and install them and ` +
+      'new.crt on all nodes'
     );
   }
   const rotate = 'e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key';
-  const change = `${made}, and change to it with "${rotate}`;
+  const change = `${made}, and rotate to it with "${rotate}`;
   return caKeyFile === null
-    ? `${change} --old-ca-key ca.key", where ca.key is the private key of the present one`
+    ? `${change} --old-ca-key ca.key", where ca.key is the current CA's private key`
     : `${change}"`;
 }
 

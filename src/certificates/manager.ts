@@ -118,7 +118,7 @@ export class FileCertificateManager implements CertificateManager {
       const isNews = inEtcd !== null && inEtcd !== reading.inFiles;
       return isNews && (await this.#wouldBeAlone()) ? { ...reading, refusesOthers: true } : reading;
     } catch (problem) {
-      this.#problem = `certificates are not looked after: ${textOf(problem)}`;
+      this.#problem = `cannot check or renew the certificates: ${textOf(problem)}`;
       return null;
     }
   }

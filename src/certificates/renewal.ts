@@ -116,9 +116,9 @@ export async function renewCertificates(
   for (const leaf of nodeCertificates(parts.tls).filter(({ role }) => roles.includes(role))) {
     const authority = await authorityFor(leaf, parts);
     if (authority === null) {
-      throw new E2dError(`The key that belongs to ${leaf.caFile} is not on this node.`, {
+      throw new E2dError(`This node does not have the private key of ${leaf.caFile}.`, {
         code: 'E2D_PKI_AUTHORITY',
-        remedy: 'Name it with --ca-key, or renew the certificates with "e2d pki renew".',
+        remedy: 'Pass it with --ca-key, or run "e2d pki renew" to renew the certificates.',
       });
     }
     const old = await readFile(leaf.path, 'utf8');
@@ -136,7 +136,7 @@ export async function renewCertificates(
 async function refuseKeyMismatch(certificate: string, { path, keyFile }: Leaf): Promise<void> {
   const key = createPrivateKey(await readFile(keyFile));
   if (new X509Certificate(certificate).checkPrivateKey(key)) return;
-  throw pkiFailure('E2D_PKI_FILE', `${path} is not renewed: it is not for the key ${keyFile}.`);
+  throw pkiFailure('E2D_PKI_FILE', `Cannot renew ${path}: it does not match the key ${keyFile}.`);
 }
 
 function isValid({ notBefore, notAfter }: Life, now: Date): boolean {

@@ -65,8 +65,8 @@ export async function examineTrust(
 
 function sentenceOn({ id, url, problem, refusedBy }: RefusedCertificate): string {
   return refusedBy === 'this'
-    ? `member ${id} shows at ${url} what the new authorities refuse: ${problem}`
-    : `member ${id} does not accept at ${url} the certificate that this node has now: ${problem}`;
+    ? `the new CAs reject the certificate of member ${id} at ${url}: ${problem}`
+    : `member ${id} at ${url} rejects this node's current certificate: ${problem}`;
 }
 
 interface TlsProbeOptions {
@@ -186,8 +186,10 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<TlsPro
       });
     });
     asked.once('response', () => end(null));
-    asked.once('timeout', () => end('it did not answer in time'));
-    asked.on('error', (problem) => end(signal.aborted ? 'it was called off' : textOf(problem)));
+    asked.once('timeout', () => end('the connection timed out'));
+    asked.on('error', (problem) =>
+      end(signal.aborted ? 'the connection was cancelled' : textOf(problem)),
+    );
     asked.end();
   });
 }

@@ -58,7 +58,7 @@ export function keepUserRegistered(
         const key = { serverKey: await serverKey() };
         const isNew = await registerE2dUser(own, member.id, { ...request, ...key });
         if (isNew || user !== registered) {
-          log.info({ user }, 'e2d is known to the cluster by the CN of its certificate.');
+          log.info({ user }, "Registered the CN of e2d's client certificate with the cluster.");
         }
         [registered, lookedAtMs, warned] = [user, clock.nowMs(), ''];
       } catch (problem) {
@@ -66,7 +66,7 @@ export function keepUserRegistered(
         const isRefused = problem instanceof EtcdFault && isEtcdAuthError(problem);
         if (isRefused && textOf(problem) !== warned) {
           warned = textOf(problem);
-          log.warn({ user, fault: warned }, 'e2d cannot write to the cluster as its user.');
+          log.warn({ user, fault: warned }, 'The etcd user of e2d cannot write to the cluster.');
         }
       }
     }
@@ -92,6 +92,6 @@ export function logAuthRejections({
     const nowMs = clock.nowMs();
     if (!isEtcdAuthError(fault) || (toldAtMs !== null && nowMs - toldAtMs < tellEveryMs)) return;
     toldAtMs = nowMs;
-    log.warn({ fault: fault.message }, 'etcd is well, and does not let e2d in.');
+    log.warn({ fault: fault.message }, 'etcd is running, but denies e2d access.');
   };
 }

@@ -142,7 +142,7 @@ export class CertificateWatch {
   async #show(): Promise<void> {
     const { log } = this.#parts;
     const unfit = await this.#takeUp();
-    if (unfit === null) log.info('The certificates were renewed; they are shown from now on.');
+    if (unfit === null) log.info('Loaded the renewed certificates.');
     else if (unfit !== this.#unfit) log.warn(unfit);
     this.#unfit = unfit;
   }
@@ -159,9 +159,12 @@ export class CertificateWatch {
       this.#shown = (await endpointTls(this.#tls)).tls ?? {};
       const flaw = (await tlsFlaws(this.#tls, urls, clock.wallTime())).find(isLasting);
       if (flaw === undefined) return null;
-      return `etcd shows changed certificates that others refuse: ${flaw.sentence} ${flaw.remedy}`;
+      return (
+        `etcd now uses certificates that clients or peers will reject: ${flaw.sentence} ` +
+        `${flaw.remedy}`
+      );
     } catch (problem) {
-      return `the changed certificates are not used yet: ${textOf(problem)}`;
+      return `e2d cannot use the changed certificates yet: ${textOf(problem)}`;
     }
   }
 
@@ -225,7 +228,7 @@ async function read(file: WatchedFile): Promise<Seen> {
   try {
     return { ...file, certificates: readCertificates(await readFile(path)), problem: null };
   } catch (cause) {
-    const problem = `the certificate ${path} cannot be read (${textOf(cause)})`;
+    const problem = `cannot read the certificate ${path} (${textOf(cause)})`;
     return { ...file, certificates: [], problem };
   }
 }

@@ -7,7 +7,7 @@ import type { News } from '../runtime/news.ts';
 /** Returns a warning that explains why the control files are not being applied, or null. */
 export function controlWarning({ control }: NodeContext): string | null {
   if (control === undefined || control.problem === null) return null;
-  return `the control files of the store are not heeded: ${control.problem}`;
+  return `ignoring the control files in the backup store: ${control.problem}`;
 }
 
 /** Logs what was applied from the control files, because their author is not there to see it. */
@@ -27,12 +27,12 @@ function inWords(step: ControlStep): string | null {
         ...(memberCount === undefined ? [] : [`${memberCount} members`]),
         ...(etcdVersion === undefined ? [] : [`etcd ${etcdVersion}`]),
       ];
-      return `the control store orders ${wanted.join(' and ')}`;
+      return `the control store requests ${wanted.join(' and ')}`;
     }
     case 'restore':
-      return `the control store has the cluster go back to ${step.command.backup}`;
+      return `the control store requests a rollback to ${step.command.backup}`;
     case 'refuse':
-      return `the control store wants ${step.command.backup} restored, and nothing is done: ${step.why}`;
+      return `refused the control store's request to restore ${step.command.backup}: ${step.why}`;
     default:
       return null;
   }

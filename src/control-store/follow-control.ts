@@ -48,8 +48,8 @@ export async function followControl(
     case 'begin':
       for (const command of step.commands) {
         const isDone = command.backup === step.restoredFrom;
-        const old = `nothing was done, for it is older than lineage ${lineage} of the cluster`;
-        await answer(command, isDone ? 'the cluster was restored from it' : old);
+        const old = `ignored, because the command is older than the cluster's lineage ${lineage}`;
+        await answer(command, isDone ? 'the cluster was restored from this backup' : old);
       }
       await agree(null);
       break;
@@ -68,12 +68,12 @@ export async function followControl(
       await agree(step.spec);
       break;
     case 'refuse':
-      await answer(step.command, `nothing was done, for ${step.why}`);
+      await answer(step.command, `refused, because ${step.why}`);
       break;
     case 'restore':
       await answer(
         step.command,
-        'the cluster was told to go back: "e2d status" shows how far it is',
+        'the rollback was requested. Run "e2d status" to see its progress',
       );
       break;
   }

@@ -39,7 +39,8 @@ export function databaseFullLogEvents(): (step: Step) => readonly News[] {
       const isNew = fullAtMs === null;
       [fullAtMs, roomyAtMs] = [fullAtMs ?? atMs, null];
       const sentence =
-        'etcd refuses every write: its database has reached the quota; e2d makes room if old versions of keys can go, and "e2d status" says if not';
+        'etcd rejects all writes, because its database has reached the quota. e2d will try to ' +
+        'free space by compacting old revisions. Run "e2d status" for the result';
       return isNew ? [{ level: 'error', news: 'database.full', rule: 'S14', sentence }] : [];
     }
     if (fullAtMs === null) {
@@ -52,8 +53,8 @@ export function databaseFullLogEvents(): (step: Step) => readonly News[] {
     }
     const lasted = wholeSeconds(roomyAtMs - fullAtMs);
     const sentence = hadRoom
-      ? `etcd takes writes again, after ${lasted} with a full database`
-      : `etcd takes writes again; its database was full when this e2d was started, ${lasted} before`;
+      ? `etcd accepts writes again. The database was full for ${lasted}`
+      : `etcd accepts writes again. The database was already full when e2d started ${lasted} ago`;
     [fullAtMs, hadRoom] = [null, true];
     return [{ level: 'warn', news: 'database.back', sentence }];
   };
@@ -68,9 +69,9 @@ export function freeSpaceLogEvents(): (step: Step) => readonly News[] {
     const wasFull = isFull;
     isFull = space.kind === 'full' || (isFull && space.kind !== 'made');
     if (space.kind === 'made') {
-      const made = `room was made in the database: ${costInWords(space.keptRevisions)}`;
+      const made = `freed space in the database: ${costInWords(space.keptRevisions)}`;
       const scarce = scarceQuotaSpace(context);
-      const sentence = scarce === null ? made : `${made}; but ${fullSoon(scarce)}`;
+      const sentence = scarce === null ? made : `${made}. However, ${fullSoon(scarce)}`;
       const level = scarce === null ? 'warn' : 'error';
       return [{ level, news: 'database.freed', rule: 'S14', sentence }];
     }
@@ -83,9 +84,10 @@ export function freeSpaceLogEvents(): (step: Step) => readonly News[] {
 }
 
 function costInWords(keptRevisions: number | null): string {
-  if (keptRevisions === null) return 'the members gave back what they did not use';
-  const kept = keptRevisions === 0 ? '' : ` but for the latest ${keptRevisions} revisions`;
-  return `its history was forgotten${kept}, and a watcher that lags further behind has to list anew`;
+  if (keptRevisions === null)
+    return 'the members released unused space, and no history was compacted';
+  const kept = keptRevisions === 0 ? '' : ` except for the latest ${keptRevisions} revisions`;
+  return `the history was compacted${kept}. Watchers that are further behind must list again`;
 }
 
 /** Reports a database that is full of live data. e2d cannot decide what to delete. */
@@ -95,7 +97,9 @@ export function fullOfLiveData({
   prefixes = [],
 }: Extract<SpaceOutcome, { readonly kind: 'full' }>): { readonly sentence: string } & Advice {
   return {
-    sentence: `etcd takes no writes, for its database is full: ${mebibytes(inUseBytes)} of live data fill its quota of ${mebibytes(quotaBytes)}${describeLargestPrefixes(prefixes)}`,
+    sentence:
+      `etcd rejects writes, because its database is full: ${mebibytes(inUseBytes)} of the ` +
+      `${mebibytes(quotaBytes)} quota is live data${describeLargestPrefixes(prefixes)}`,
     // The quota cannot be raised cluster-wide, because a full database rejects that write too.
     ...advise(
       takeAction('delete-keys', 'Delete keys that you do not need.'),
@@ -116,12 +120,15 @@ export function describeLargestPrefixes(prefixes: readonly PrefixUse[]): string 
     ({ prefix, bytes, keys }) =>
       `${mebibytes(bytes)} in ${shortened(prefix, longestPrefix)} (${keys === 1 ? '1 key' : `${keys} keys`})`,
   );
-  return each.length === 0 ? '' : `, among them about ${joinWithAnd(each)}`;
+  return each.length === 0 ? '' : `, including about ${joinWithAnd(each)}`;
 }
 
 /** Returns the problem and its remedy when live data leaves little free space. */
 function fullSoon(room: QuotaUsageReport): string {
-  return `${mebibytes(room.inUseBytes)} of live data take up most of the quota of ${mebibytes(room.quotaBytes)}, and a few large writes fill it again: ${remedy(room)}`;
+  return (
+    `live data uses ${mebibytes(room.inUseBytes)} of the ${mebibytes(room.quotaBytes)} quota, ` +
+    `so a few large writes will fill it again. ${remedy(room)}`
+  );
 }
 
 /** The share of the quota at which the database counts as almost full, as in etcd's own alerts. */
@@ -140,7 +147,8 @@ export function almostFullWarning(
   const isFilling = (sizeBytes: number) =>
     sizeBytes >= fillingShare * quotaBytes && sizeBytes < quotaBytes;
   const warn = (database: string, use: Omit<QuotaUsageReport, 'quotaBytes'>) =>
-    `${database} takes up ${mebibytes(use.sizeBytes)} of its quota of ${mebibytes(quotaBytes)}, and once it is full etcd refuses every write: ${remedy({ ...use, quotaBytes })}`;
+    `${database} uses ${mebibytes(use.sizeBytes)} of its ${mebibytes(quotaBytes)} quota. etcd ` +
+    `rejects all writes when it is full. ${remedy({ ...use, quotaBytes })}`;
   if (isFilling(room.sizeBytes)) return warn('the database', room);
   const [fullest] = memberReports(context, 0)
     .filter(
@@ -160,13 +168,19 @@ export function almostFullWarning(
 export function highUsageWarning(room: QuotaUsageReport | null): string | null {
   if (room === null || isComfortable(room)) return null;
   const { inUseBytes, quotaBytes } = room;
-  return `${mebibytes(inUseBytes)} of the database’s quota of ${mebibytes(quotaBytes)} are in use, and once it is full etcd refuses every write: ${remedy(room)}`;
+  return (
+    `live data uses ${mebibytes(inUseBytes)} of the ${mebibytes(quotaBytes)} database quota. ` +
+    `etcd rejects all writes when it is full. ${remedy(room)}`
+  );
 }
 
 /** Free pages also count toward the quota until defragmentation releases them. */
 function remedy({ sizeBytes, inUseBytes, quotaBytes }: QuotaUsageReport): string {
   if (isComfortable({ sizeBytes, inUseBytes, quotaBytes })) {
-    return `"e2d defrag" gives back ${mebibytes(sizeBytes - inUseBytes)} of it, which are free`;
+    return `Run "e2d defrag" to release ${mebibytes(sizeBytes - inUseBytes)} of unused space`;
   }
-  return `delete keys that nobody needs, or raise the quota by "e2d cluster set --etcd quota-backend-bytes=${2 * quotaBytes}"`;
+  return (
+    'Delete keys that you do not need, or run ' +
+    `"e2d cluster set --etcd quota-backend-bytes=${2 * quotaBytes}" to raise the quota`
+  );
 }

@@ -153,12 +153,16 @@ async function defragmentVoter(voter: Voter, seen: Clear, work: Work): Promise<S
   const bounds = boundsOf(deps);
   const latest = await readLatest(deps.endpoint, bounds);
   const database = databasesOf(seen, latest).find(({ memberId }) => memberId === voter.id);
-  if (database === undefined) return refused(`member ${voter.id} does not tell its size`);
+  if (database === undefined)
+    return refused(`member ${voter.id} does not report its database size`);
   if (database.expectedMs > order.maxStallMs) return { kind: 'tooLong', database };
   const lowDisk = await refuseOnLowDisk(voter, seen, deps);
   if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };
   if ((await voter.endpoint.transfers(bounds)) > 0) {
-    return refused(`a copy of ${database.name}’s database is on its way, and would hold it up`);
+    return refused(
+      `${database.name} is transferring a copy of its database, which would delay the ` +
+        'defragmentation',
+    );
   }
   const onBegin = () => {
     work.isUnderWay = true;
@@ -170,7 +174,8 @@ async function defragmentVoter(voter: Voter, seen: Clear, work: Work): Promise<S
   );
   work.isUnderWay = false;
   const status = await caughtUp(voter.endpoint, deps);
-  if (status === null) return refused(`${database.name} is done, and has yet to catch up`);
+  if (status === null)
+    return refused(`${database.name} was defragmented, but has not caught up yet`);
   const done = { ...database, laterBytes: status.dbSizeBytes, stallMs };
   await writeLatest(deps.endpoint, done, bounds);
   return done;

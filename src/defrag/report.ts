@@ -32,7 +32,10 @@ export function defragmentationLogEvents(): (step: Step) => readonly News[] {
 
 function begun({ databases }: DefragmentationFacts): string {
   const longest = Math.max(...databases.map(({ expectedMs }) => expectedMs));
-  return `${freeIn({ databases })}, and given back to the disk, one member after the other; each is expected to serve nobody for up to ${formatDuration(longest)}`;
+  return (
+    `${freeIn({ databases })}. Defragmenting one member at a time. Each is expected to be ` +
+    `unavailable for up to ${formatDuration(longest)}`
+  );
 }
 
 function freeIn({ databases }: Pick<DefragmentationFacts, 'databases'>): string {
@@ -40,8 +43,8 @@ function freeIn({ databases }: Pick<DefragmentationFacts, 'databases'>): string 
   const most = mebibytes(Math.max(...freeBytes));
   const names = joinWithAnd(databases.map(({ name }) => name));
   return databases.length === 1
-    ? `${most} of the database of ${names} are free`
-    : `up to ${most} of the databases of ${names} are free`;
+    ? `the database of ${names} has ${most} of unused space`
+    : `the databases of ${names} have up to ${most} of unused space each`;
 }
 
 function ended({ members, obstacle }: DefragmentationOutcome): News {
@@ -49,10 +52,12 @@ function ended({ members, obstacle }: DefragmentationOutcome): News {
     ({ name, sizeBytes, laterBytes, stallMs, expectedMs }) =>
       `${name} from ${mebibytes(sizeBytes)} to ${mebibytes(laterBytes)} in ${formatDuration(stallMs)} (expected: ${formatDuration(expectedMs)})`,
   );
-  const done = each.length === 0 ? [] : [`databases were defragmented: ${joinWithAnd(each)}`];
+  const done = each.length === 0 ? [] : [`defragmented ${joinWithAnd(each)}`];
   const held =
-    obstacle === undefined ? [] : [`the others wait: ${describeDefragBlocker(obstacle)}`];
-  const sentence = [...done, ...held].join('; ') || 'no database had to be defragmented any more';
+    obstacle === undefined
+      ? []
+      : [`the remaining members were postponed: ${describeDefragBlocker(obstacle)}`];
+  const sentence = [...done, ...held].join('; ') || 'no database needs defragmentation any more';
   return { level: 'info', news: 'database.defragmented', sentence };
 }
 
@@ -62,14 +67,14 @@ export function describeDefragBlocker(
 ): string {
   switch (obstacle.kind) {
     case 'busy':
-      return `${obstacle.holder} changes or restarts a member, or is at this very work`;
+      return `${obstacle.holder} is already changing, restarting or defragmenting a member`;
     case 'refused':
       return obstacle.refusal.sentence;
     case 'failed':
       return obstacle.fault.message;
     case 'tooLong': {
       const { name, expectedMs } = obstacle.database;
-      return `${name} would serve nobody for about ${formatDuration(expectedMs)}`;
+      return `${name} would be unavailable for about ${formatDuration(expectedMs)}`;
     }
   }
 }
@@ -90,5 +95,9 @@ export function fragmentedWarning({
   });
   const longest = Math.max(0, ...databases.map(({ expectedMs }) => expectedMs));
   if (longest <= defragMaxStallMs) return null;
-  return `${freeIn({ databases })}, and are not given back by themselves, for a member would serve nobody for about ${formatDuration(longest)}, longer than --defrag-max-stall: run "e2d defrag" when that suits`;
+  return (
+    `${freeIn({ databases })}. Automatic defragmentation is skipped, because a member would be ` +
+    `unavailable for about ${formatDuration(longest)}, longer than --defrag-max-stall. Run ` +
+    '"e2d defrag" at a convenient time'
+  );
 }

@@ -19,6 +19,6 @@ export function lostAddressFinder(
     const address = await findLack();
     missedSinceMs = address === null ? null : (missedSinceMs ?? clock.nowMs());
     const isLost = missedSinceMs !== null && clock.nowMs() - missedSinceMs >= lostAfterMs;
-    return isLost ? `this machine has not had the address ${address} for a minute` : null;
+    return isLost ? `the address ${address} has been missing from this machine for a minute` : null;
   };
 }

@@ -127,9 +127,9 @@ async function readMarkAt(
   const mark = parseMark(await readSmallFile(path));
   if (mark !== null) return mark;
   if (await isThere(join(dataDir, 'member'))) return null;
-  throw new E2dError(`What this machine remembers of its disks is damaged: ${path}.`, {
+  throw new E2dError(`The marker file ${path} is damaged.`, {
     code: 'E2D_MARK_DAMAGED',
-    remedy: `bring back the data that was in ${dataDir}, or remove that file if there was none`,
+    remedy: `put the data back in ${dataDir}, or delete the marker file if there was no data`,
   });
 }
 

@@ -52,12 +52,14 @@ export async function findMissingDiskByMarks(
   const listed = missingMount(real, mounts);
   if (listed !== null) {
     return {
-      problem: `${path} belongs on the disk at ${listed}, which /etc/fstab names and which is not mounted`,
-      remedy: `mount ${listed}; if that disk is gone for good, put an empty one there`,
+      problem: `${path} belongs on ${listed}, which is listed in /etc/fstab but not mounted`,
+      remedy: `mount ${listed}. If that disk is permanently lost, mount an empty one there`,
     };
   }
   for (const { mark, path: markPath } of marks) {
-    const remedy = `mount it again; if the disk is gone for good, mount an empty one, or "rm ${markPath}" to go on without`;
+    const remedy =
+      'mount the disk again. If it is permanently lost, mount an empty one, or run ' +
+      `"rm ${markPath}" to continue without it`;
     const known = mark.mountPoint;
     if (known !== null && !mounts.mounted.includes(known) && isAtOrAbove(known, real)) {
       const problem = `${path} was on a disk mounted at ${known}, and nothing is mounted there now`;
@@ -67,7 +69,7 @@ export async function findMissingDiskByMarks(
     const isOfData = mark.isApart && isAtOrAbove(mark.dataDir, real);
     if (isOfData && (await areOnSameDevice(mark.dataDir, markPath))) {
       return {
-        problem: `${path} was on a disk of its own, and is on that of ${markPath} now`,
+        problem: `${path} was on a separate disk, but is now on the same disk as ${markPath}`,
         remedy,
       };
     }
@@ -105,7 +107,7 @@ export async function rememberDisk(place: MarkPlace): Promise<void> {
 /** Treats an unreadable marker as a missing disk, because it may record one. */
 function unknownDisk(error: unknown): MissingDisk {
   const remedy = error instanceof E2dError ? error.remedy : undefined;
-  const readable = 'let the user that e2d runs as read that file';
+  const readable = 'make that file readable by the user that runs e2d';
   return { problem: textOf(error), remedy: remedy ?? readable };
 }
 

@@ -17,8 +17,8 @@ export function withDiskTimeout(
   const hanging: HostSurvey = {
     data: {
       kind: 'unknown',
-      problem: `the disk of ${dataDir} has not answered for ${patienceMs / 1000} s`,
-      remedy: 'look at the kernel log, and at the server if the disk is a remote one',
+      problem: `the disk of ${dataDir} has not responded for ${patienceMs / 1000} s`,
+      remedy: 'check the kernel log, and the storage server if it is a network disk',
     },
     abandonedStart: false,
     stamp: null,

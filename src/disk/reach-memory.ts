@@ -40,7 +40,9 @@ export class ReachMemory {
       await writeMark(this.#place, { peerUrl, reach: { requiredSize, ...reach } });
       this.#problem = null;
     } catch (error) {
-      const sentence = `an older copy of this disk would not be recognised (S2): ${textOf(error)}`;
+      const sentence =
+        'cannot write the marker file, so e2d could not detect an outdated copy of this disk ' +
+        `(S2): ${textOf(error)}`;
       if (this.#problem === null) this.#log.warn({ rule: 'S2' }, `${sentence}.`);
       this.#problem = sentence;
       throw error;

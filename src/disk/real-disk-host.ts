@@ -46,7 +46,7 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
       await ensureDataDir(stateDir);
       // This lets a later start recognise an empty mount point.
       await rememberDisk(markPlace).catch((error) =>
-        log.warn({ rule: 'S1' }, `The disk of ${dataDir} is not remembered: ${textOf(error)}.`),
+        log.warn({ rule: 'S1' }, `Cannot record which disk ${dataDir} is on: ${textOf(error)}.`),
       );
     },
     readIdentity: () => readIdentity(stateDir),
@@ -67,7 +67,10 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
     moveDataAside: (cause) => moveAside(dataDir, cause, clock.wallTime()),
     expireMovedAside: () =>
       expireOldData(config, parts).catch((problem: unknown) => {
-        log.warn({ rule: 'S3' }, `Old data cannot be looked at: ${textOf(problem)}.`);
+        log.warn(
+          { rule: 'S3' },
+          `Cannot check whether data that was moved aside has expired: ${textOf(problem)}.`,
+        );
       }),
   } satisfies Partial<Host>;
 }
@@ -95,6 +98,6 @@ async function expireOldData(
   const ledger = join(stateDir, 'moved-aside.json');
   const options = { policy: defaultExpiryPolicy, now: clock.wallTime(), ledger };
   for (const { path, because } of await expireMovedAside(dataDir, options)) {
-    log.info({ path, because, rule: 'S3' }, 'Data that was moved aside has expired.');
+    log.info({ path, because, rule: 'S3' }, 'Deleted expired data that was moved aside.');
   }
 }

@@ -92,8 +92,34 @@ export function diskSurvey(
     const isSame = before.peerUrl === peerUrl;
     return unseen({
       kind: 'unknown',
-      problem: `the etcd at ${before.peerUrl} had its data in ${before.dataDir}, where it still is, and ${dataDir} is empty`,
-      remedy: `start e2d with --data-dir ${before.dataDir}${isSame ? '' : '; if that is another node of this machine, start that one first'}; to discard that data and its cluster, run "e2d reset --data-dir ${shellWord(before.dataDir)}"; to stay in the cluster without that data, remove ${before.rememberedIn}`,
+      problem:
+        `${dataDir} is empty, but the data of the etcd at ${before.peerUrl} is still in ` +
+        `${before.dataDir}`,
+      remedy:
+        'start ' +
+        'e2d ' +
+        'with ' +
+        '--data-dir ' +
+        `${before.dataDir}${isSame ? '' : '. If that data belongs to another node on this machine, start that node first'}. ` +
+        'To ' +
+        'discard ' +
+        'that ' +
+        'data ' +
+        'and ' +
+        'its ' +
+        'cluster, ' +
+        'run ' +
+        `"e2d reset --data-dir ${shellWord(before.dataDir)}". ` +
+        'To ' +
+        'stay ' +
+        'in ' +
+        'the ' +
+        'cluster ' +
+        'without ' +
+        'that ' +
+        'data, ' +
+        'delete ' +
+        `${before.rememberedIn}`,
     });
   }
 

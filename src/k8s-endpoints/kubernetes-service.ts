@@ -140,16 +140,23 @@ async function ensureService(
     };
     const made = await api.find(at, anything, { method: 'POST', body });
     if (made !== null) return;
-    throw new E2dError(`The namespace ${namespace} does not exist in Kubernetes.`, {
+    throw new E2dError(`The Kubernetes namespace ${namespace} does not exist.`, {
       code: 'E2D_KUBERNETES_SERVICE',
-      remedy: `Run "kubectl create namespace ${namespace}", or name another one in --k8s-endpoints.`,
+      remedy:
+        `Run "kubectl create namespace ${namespace}", or use another namespace in ` +
+        '--k8s-endpoints.',
     });
   }
   if (Object.keys(there.spec.selector ?? {}).length > 0) {
-    throw new E2dError(`The service ${name} chooses its endpoints by a selector of pods.`, {
-      code: 'E2D_KUBERNETES_SERVICE',
-      remedy: 'Name a service without one in --k8s-endpoints: it is made where it is missing.',
-    });
+    throw new E2dError(
+      `Cannot manage the endpoints of the Service ${name}, because it has a pod selector.`,
+      {
+        code: 'E2D_KUBERNETES_SERVICE',
+        remedy:
+          'Set --k8s-endpoints to a Service without a selector. e2d creates it if it does not ' +
+          'exist.',
+      },
+    );
   }
 }
 
@@ -226,9 +233,11 @@ function refuseOthers(
     .map(({ metadata }) => metadata.annotations?.[lineageAnnotation] ?? lineage)
     .find((one) => one !== lineage && !ancestors.includes(one));
   if (other === undefined) return;
-  throw new E2dError(`The service ${name} leads clients to another cluster, of lineage ${other}.`, {
+  throw new E2dError(`The Service ${name} points to another cluster (lineage ${other}).`, {
     code: 'E2D_KUBERNETES_SERVICE',
-    remedy: `Name another service in --k8s-endpoints; or, if that cluster is gone for good, run "kubectl -n ${namespace} delete endpointslices -l kubernetes.io/service-name=${name}".`,
+    remedy:
+      'Set --k8s-endpoints to another Service. Or, if that cluster is permanently gone, run ' +
+      `"kubectl -n ${namespace} delete endpointslices -l kubernetes.io/service-name=${name}".`,
   });
 }
 

@@ -195,7 +195,9 @@ export class ChosenEtcd {
     const binaries = await this.#search({ version: ordered }, signal).catch(async (error) => {
       const other = await this.#search({ version: minorOf(ordered) }, signal).catch(() => null);
       if (other === null) throw error;
-      this.#log.warn(`etcd ${ordered} is ordered, and not here: this node runs ${other.version}.`);
+      this.#log.warn(
+        `The desired version, etcd ${ordered}, is not available here. Using ${other.version}.`,
+      );
       return other;
     });
     refuseOldEtcd(binaries, this.#config);
@@ -224,7 +226,7 @@ export class ChosenEtcd {
       refuseOldEtcd(binaries, this.#config);
       return binaries;
     } catch (error) {
-      this.#problem = `etcd cannot be started here: ${textWithRemedy(error)}`;
+      this.#problem = `cannot start etcd on this node: ${textWithRemedy(error)}`;
       throw error;
     }
   }
@@ -246,7 +248,7 @@ export class ChosenEtcd {
     if (binaries === null) throw error;
     await this.#take(binaries);
     this.#problem =
-      `etcd ${version} cannot be had, and this node goes on with ${binaries.version}: ` +
+      `etcd ${version} is not available, so this node keeps using ${binaries.version}: ` +
       `${error.message} Run "e2d etcd install --version ${version}" here, and restart e2d`;
     this.#log.warn(this.#problem);
     return binaries;
@@ -298,7 +300,7 @@ export class ChosenEtcd {
       const { binaries: found, passedOver } = await findEtcd(search);
       if (found !== null) return found;
       const message = `etcd ${version} is no longer in the cache, and ${passedOver.join(', ')}.`;
-      const remedy = `Run "e2d etcd install --version ${version}" on this node.`;
+      const remedy = `Run "e2d etcd install --version ${version}" here.`;
       throw new E2dError(message, { code: 'E2D_ETCD_NOT_FOUND', remedy });
     });
     refuseOldEtcd(binaries, this.#config);
@@ -350,10 +352,10 @@ export class ChosenEtcd {
     const kept = isNamed || like === null ? {} : { version: minorOf(like) };
     const binaries = await this.#search(kept, signal).catch((error) => {
       if (!('version' in kept) || !(error instanceof E2dError)) throw error;
-      const kind = `etcd ${kept.version} is what this node, or its cluster, runs`;
-      throw new E2dError(`${kind}, and it is not here: ${error.message}`, {
+      const kind = `This node or its cluster runs etcd ${kept.version}`;
+      throw new E2dError(`${kind}, which is not available here: ${error.message}`, {
         code: error.code,
-        remedy: `${error.remedy} To upgrade, name another one with --etcd-version.`,
+        remedy: `${error.remedy} To upgrade, pass another version with --etcd-version.`,
       });
     });
     await this.#take(binaries);
@@ -378,7 +380,7 @@ export class ChosenEtcd {
     const search = { ...named, ...wanted, cacheDir, signal, onProgress };
     const binaries = (await this.#installedOrKept(wanted, search)) ?? (await locate(search));
     this.#installing = null;
-    this.#log.info({ version: binaries.version, dir: binaries.dir }, 'etcd is found.');
+    this.#log.info({ version: binaries.version, dir: binaries.dir }, 'Found etcd.');
     return binaries;
   }
 

@@ -129,11 +129,11 @@ function nameIn(members: readonly Member[]): (id: MemberId) => string {
 }
 
 const traits = {
-  clusterId: 'are of different clusters',
+  clusterId: 'belong to different clusters',
   leader: 'follow different leaders',
   members: 'have different member lists',
   version: 'run different versions of etcd',
-  hash: 'have different keys at the same revision',
+  hash: 'have different data at the same revision',
 } as const;
 
 /**
@@ -158,17 +158,20 @@ export function differencesOf(views: readonly MemberView[]): readonly string[] {
       // A null leader is a real answer. Any other null is unknown, and may be equal.
       .filter(([, value]) => value !== null || trait === 'leader');
     if (new Set(told.map(([, value]) => value)).size < 2) return [];
-    const values = told.map(([name, value]) => `${name}: ${value ?? 'not known'}`).join('; ');
+    const values = told.map(([name, value]) => `${name}: ${value ?? 'unknown'}`).join('; ');
     return [`the members ${sentence} (${values})`];
   });
   const untold = answering.filter(({ hash }) => hash === null).map(({ name }) => name);
   return [
     ...(unresponsive.length === 0
       ? []
-      : [`${joinWithAnd(unresponsive)} ${unresponsive.length === 1 ? 'does' : 'do'} not answer`]),
+      : [`${joinWithAnd(unresponsive)} ${unresponsive.length === 1 ? 'is' : 'are'} unreachable`]),
     ...(untold.length === 0
       ? []
-      : [`the keys of ${joinWithAnd(untold)} could not be read from here, and were not compared`]),
+      : [
+          `the data of ${joinWithAnd(untold)} could not be read from this node, and was not ` +
+            'compared',
+        ]),
     ...differing,
     ...minorityDataMessages(judgeData(views)),
   ];
@@ -177,17 +180,18 @@ export function differencesOf(views: readonly MemberView[]): readonly string[] {
 /** Says which member is most likely to have the wrong data. */
 function minorityDataMessages(verdict: DataVerdict): readonly string[] {
   if (verdict.kind === 'disputed') {
-    return [
-      'no majority of the members has the same keys, so that nobody can tell which are right',
-    ];
+    return ['no majority of members has the same data, so e2d cannot tell which data is correct'];
   }
   if (verdict.kind !== 'differing') return [];
   const { names, copies } = verdict;
   const doubt = copies === undefined ? '' : `, ${describePossibleCopies(copies)}`;
-  return [`most members have the same keys, and ${joinWithAnd(names)} other ones${doubt}`];
+  return [`the data of ${joinWithAnd(names)} differs from the majority${doubt}`];
 }
 
 /** Returns a clause that explains why the majority's data may not be the correct data. */
 export function describePossibleCopies(copies: readonly string[]): string {
-  return `but ${joinWithAnd(copies)} may have a copy of the leader's, so nobody can tell which is right`;
+  return (
+    `but ${joinWithAnd(copies)} may have copied the leader's data, so e2d cannot tell which ` +
+    'data is correct'
+  );
 }

@@ -4,7 +4,8 @@ import { joinWithAnd } from '../../machines/in-series.ts';
 import { type DataVerdict, isUndecided } from '../../machines/membership/judge-data.ts';
 import { describePossibleCopies } from './compare-members.ts';
 
-const findOut = 'Find out whose is right, and replace the other members by "e2d node replace NAME"';
+const findOut =
+  'Find out which data is correct, and run "e2d node replace NAME" for the other members';
 
 /**
  * Returns the warning for etcd's `corrupt` alarm, or null. etcd compares the members' data
@@ -18,17 +19,18 @@ export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | 
     // e2d ran its own comparison, because etcd started while no other member was serving.
     if (dataVerdict === undefined) return null;
     const remedy = isUndecided(dataVerdict) ? `. ${findOut}` : '';
-    return `${inWords(dataVerdict).whose}: etcd serves it${remedy}`;
+    return `${inWords(dataVerdict).whose}. etcd is still serving this data${remedy}`;
   }
   const { whose, remedy } = inWords(dataVerdict ?? { kind: 'unknown' });
-  const meanwhile = 'etcd refuses every write, and still answers reads, wrong ones too';
-  return `${whose} (etcd's alarm corrupt): ${meanwhile}. ${remedy}`;
+  const meanwhile = 'etcd rejects all writes, and reads may return wrong data';
+  return `${whose} (etcd alarm: corrupt). ${meanwhile}. ${remedy}`;
 }
 
 /** Warns that client writes are blocked, which ends automatically. */
 export function shutOutWarning(context: NodeContext): string | null {
   return writesAreBlockedForRestore(context)
-    ? 'etcd refuses every write, for all keys are copied for another version of etcd: where that comes to nothing, clients are let in again by themselves'
+    ? 'etcd rejects all writes while e2d copies the keys for another etcd version. If the copy ' +
+        'fails, writes resume automatically'
     : null;
 }
 
@@ -36,27 +38,29 @@ function inWords(verdict: DataVerdict): { readonly whose: string; readonly remed
   switch (verdict.kind) {
     case 'differing': {
       const { names, copies } = verdict;
-      const whose = `the data of ${joinWithAnd(names)} differs from that of most members`;
+      const whose = `the data of ${joinWithAnd(names)} differs from the majority`;
       if (copies !== undefined)
         return { whose: `${whose}, ${describePossibleCopies(copies)}`, remedy: findOut };
-      const remedy = `"e2d node replace ${names[0]}" ends the alarm, and has that member join anew with the data of the others`;
+      const remedy =
+        `Run "e2d node replace ${names[0]}" to clear the alarm and have that member rejoin ` +
+        "with the majority's data";
       return { whose, remedy };
     }
     case 'disputed':
       return {
-        whose: 'the data of the members differs, and no majority has the same',
-        remedy: `${findOut}, which ends the alarm first`,
+        whose: 'the members have different data, and there is no majority',
+        remedy: `${findOut}. That command first clears the alarm`,
       };
     case 'same':
       return {
-        whose: 'the data of the members differed, and is the same by now',
-        remedy: 'End the alarm: etcdctl --endpoints "$(e2d endpoints)" alarm disarm',
+        whose: 'the members had different data, but now agree',
+        remedy: 'Clear the alarm: etcdctl --endpoints "$(e2d endpoints)" alarm disarm',
       };
     case 'unknown':
       return {
-        whose: 'the data of one member differs from that of the others',
+        whose: 'the data of one member differs from the others',
         remedy:
-          '"e2d etcd check" compares them, and "e2d node replace NAME" replaces the one that differs',
+          'Run "e2d etcd check" to find that member, and "e2d node replace NAME" to replace it',
       };
   }
 }

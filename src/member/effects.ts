@@ -16,7 +16,10 @@ export function memberEffects(resources: NodeResources) {
       transferOwnLeadership(resources, passedBy, signal),
     stopEtcd: async ({ graceMs, untilMs }) => {
       if (untilMs !== undefined && resources.clock.nowMs() >= untilMs) {
-        throw new EtcdFault('deadline', 'The turn to restart etcd was over before it began.');
+        throw new EtcdFault(
+          'deadline',
+          'The restart of etcd did not begin in time after the restart lock was taken.',
+        );
       }
       // A launch or an adoption may still be running, and its etcd must be stopped too.
       await resources.underWay?.catch(() => null);

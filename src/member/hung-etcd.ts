@@ -43,8 +43,8 @@ export async function endHungEtcd(
   if (signal.aborted) return { spared: null };
   await etcd.stop(
     found.kind === 'halted'
-      ? { graceMs: 0, hang: 'its process was halted by a signal (SIGSTOP), and answered nothing' }
-      : { graceMs, hang: 'its process was there, and answered nothing at any of its ports' },
+      ? { graceMs: 0, hang: 'its process was suspended by a signal (SIGSTOP)' }
+      : { graceMs, hang: 'its process was running, but did not respond on any port' },
   );
   return { spared: null };
 }
@@ -87,18 +87,24 @@ export function reasonNotToKill(
   hasServed: boolean,
 ): string | null {
   if (condition === 'stopped') return null;
-  if (condition === 'traced') return 'a debugger holds it';
+  if (condition === 'traced') return 'a debugger is attached to it';
   if (condition === 'disk') {
-    return 'it waits for a disk that does not answer: look at the kernel log';
+    return 'it is blocked on an unresponsive disk. Check the kernel log';
   }
-  if (responds === null) return 'the addresses at which it listens are not known';
+  if (responds === null) return 'its listen addresses are unknown';
   if (responds && !hasServed) {
-    return 'it has not served yet: it waits for quorum, or a firewall or a certificate is in the way of its clients';
+    return (
+      'it has not served yet. It may be waiting for quorum, or a firewall or certificate ' +
+      'problem may block its clients'
+    );
   }
   if (responds) {
-    return 'one of its ports answers: it may be defragmenting, or a firewall or a certificate is in the way of its clients';
+    return (
+      'one of its ports responds. It may be defragmenting, or a firewall or certificate ' +
+      'problem may block its clients'
+    );
   }
-  return hasServed ? null : 'it has not served yet, and may be reading its data';
+  return hasServed ? null : 'it has not served yet, and may still be loading its data';
 }
 
 /** S14: takes the restart lock, so that two hung etcds are not restarted at once. */
@@ -123,7 +129,7 @@ async function requestRestartLock(
       return { kind: 'spared', because: paused.sentence };
     }
     if (attempt?.kind === 'busy') {
-      const because = `${attempt.holder.node} changes or restarts a member now`;
+      const because = `${attempt.holder.node} is changing or restarting a member`;
       return { kind: 'spared', because };
     }
   }

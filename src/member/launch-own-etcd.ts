@@ -69,9 +69,11 @@ export function refuseOtherData({ data }: HostSurvey, premise: 'data' | 'no-data
   const isAsDecided = premise === 'data' ? data.kind === 'readable' : data.kind === 'none';
   if (isAsDecided) return;
   const found =
-    'problem' in data ? data.problem : `there is ${data.kind === 'none' ? 'none' : 'some'}`;
-  throw new E2dError(`The data is not as it was when etcd was to be started (S8): ${found}.`, {
+    'problem' in data
+      ? data.problem
+      : `${data.kind === 'none' ? 'the data is gone' : 'data has appeared'}`;
+  throw new E2dError(`The data directory changed after e2d decided to start etcd (S8): ${found}.`, {
     code: 'E2D_DATA_CHANGED',
-    remedy: 'Nothing was started; the node looks at it anew and decides.',
+    remedy: 'etcd was not started. e2d checks the data again automatically.',
   });
 }

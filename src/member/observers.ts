@@ -52,7 +52,8 @@ function hostFacts(resources: ReadOnlyNodeResources): Partial<OwnProbe> {
 function watchEtcd(resources: ReadOnlyNodeResources, pid: number): Observable<NodeEvent> {
   const { etcd, clock } = resources;
   if (pid === 0) return NEVER;
-  if (etcd?.pid !== pid) return throwError(() => new Error(`process ${pid} is not watched`));
+  if (etcd?.pid !== pid)
+    return throwError(() => new Error(`e2d is not supervising process ${pid}`));
   return merge(
     from(etcd.exited).pipe(
       map(({ reason }): NodeEvent => ({ type: 'etcd.exited', atMs: clock.nowMs(), reason })),

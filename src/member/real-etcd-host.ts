@@ -76,9 +76,11 @@ async function adopt(parts: EtcdHostParts, name: string): Promise<EtcdProcess | 
       log.debug({ reason: adoption.reason }, 'No etcd was adopted.');
       return null;
     case 'conflict':
-      throw new E2dError(`An etcd uses ${dataDir} already: ${adoption.reason}.`, {
+      throw new E2dError(`Another etcd is already using ${dataDir}: ${adoption.reason}.`, {
         code: 'E2D_FOREIGN_ETCD',
-        remedy: `Stop process ${adoption.pid}, or start e2d with the flags of before; "e2d adopt" takes over what others run.`,
+        remedy:
+          `Stop process ${adoption.pid}, or start e2d with its previous flags. If e2d did not ` +
+          'start that etcd, run "e2d adopt" to take it over.',
       });
   }
 }

@@ -107,6 +107,6 @@ async function changeWithQuorum(
   }
   return {
     kind: 'failed',
-    fault: { code: 'unavailable', message: 'no other member is known to ask' },
+    fault: { code: 'unavailable', message: 'no member with quorum is reachable' },
   };
 }

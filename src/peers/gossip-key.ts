@@ -36,10 +36,12 @@ export async function gossipKeyOfCa(caKeyFile: string): Promise<GossipKey> {
     return new GossipKey(keyFromCaKey(await readFile(caKeyFile)).bytes);
   } catch (cause) {
     const why =
-      cause instanceof E2dError ? 'it holds no RSA or EC private key in the open' : textOf(cause);
-    throw new E2dError(`The CA key ${caKeyFile} cannot be used: ${why}.`, {
+      cause instanceof E2dError
+        ? 'it contains no unencrypted RSA or EC private key'
+        : textOf(cause);
+    throw new E2dError(`Cannot use the CA key ${caKeyFile}: ${why}.`, {
       code: 'E2D_TLS_FILE',
-      remedy: 'Name the private key (PEM) of the CA, readable by this user and without passphrase.',
+      remedy: "Pass the CA's private key (PEM), without a passphrase and readable by this user.",
       cause,
     });
   }
@@ -60,9 +62,7 @@ export async function readGossipKeyFile(path: string): Promise<GossipKeyFile> {
   const { text, mode } = await readPrivate(path);
   const keys = parseGossipKeys(text, path);
   const warnings =
-    (mode & readableByGroup) === 0
-      ? []
-      : [`The gossip key file ${path} can be read by its whole group.`];
+    (mode & readableByGroup) === 0 ? [] : [`The gossip key file ${path} is group-readable.`];
   return { keys, warnings };
 }
 
@@ -78,16 +78,16 @@ export function parseGossipKeys(text: string, path: string): readonly GossipKey[
     const bytes = decodeKey(written);
     if (bytes === null) {
       throw unusable(
-        `Line ${index + 1} of the gossip key file ${path} is neither base64 nor hexadecimal text ` +
-          'of 16, 24 or 32 bytes.',
+        `Line ${index + 1} of the gossip key file ${path} is not a key of 16, 24 or 32 bytes ` +
+          'in base64 or hex.',
       );
     }
     const key = new GossipKey(bytes);
     byId.set(key.id, byId.get(key.id) ?? key);
   }
-  if (byId.size === 0) throw unusable(`The gossip key file ${path} holds no key.`);
+  if (byId.size === 0) throw unusable(`The gossip key file ${path} contains no key.`);
   if (byId.size > mostKeys) {
-    throw unusable(`The gossip key file ${path} holds ${byId.size} keys; at most 8 are allowed.`);
+    throw unusable(`The gossip key file ${path} contains ${byId.size} keys. The maximum is 8.`);
   }
   return [...byId.values()];
 }
@@ -117,15 +117,17 @@ async function readPrivate(path: string): Promise<{ text: string; mode: number }
       await file.close();
     }
   } catch (cause) {
-    throw unusable(`The gossip key file ${path} cannot be read: ${textOf(cause)}.`, cause);
+    throw unusable(`Cannot read the gossip key file ${path}: ${textOf(cause)}.`, cause);
   }
   if ((found.mode & openToOthers) !== 0) {
     const mode = (found.mode & 0o777).toString(8).padStart(4, '0');
     throw new E2dError(
-      `The gossip key file ${path} has mode ${mode}: others can read it, or the group can write it.`,
+      `The gossip key file ${path} has mode ${mode}: other users can access it, or its group ` +
+        'can write to it.',
       {
         code: 'E2D_GOSSIP_KEY',
-        remedy: 'Give it mode 0600 or 0400; in Kubernetes set defaultMode: 0400 (0440 is taken).',
+        remedy:
+          'Set its mode to 0600 or 0400. In Kubernetes, set defaultMode: 0400 (0440 also works).',
       },
     );
   }
@@ -139,7 +141,7 @@ function unusable(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_GOSSIP_KEY',
     remedy:
-      'Make one with "e2d gossip-key generate"; docs/gossip-keys.md tells how to change keys.',
+      'Run "e2d gossip-key generate" to create a key. See docs/gossip-keys.md to rotate keys.',
     cause,
   });
 }

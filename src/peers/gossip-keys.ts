@@ -93,7 +93,7 @@ export class GossipKeys {
   warnings(): readonly string[] {
     const { warnings } = this.#found;
     if (this.#problem === null) return warnings;
-    return [...warnings, `The gossip keys stay as they were: ${this.#problem}`];
+    return [...warnings, `Still using the previous gossip keys: ${this.#problem}`];
   }
 
   /** Activates these keys, unless the file has changed again. A later call then activates those. */
@@ -107,7 +107,8 @@ export class GossipKeys {
     if (!ids.slice(0, 1).every((id) => before.includes(id))) {
       this.#log.warn(
         { from: this.#path, id: ids[0] },
-        'gossip is sent with a key that was not accepted before: nodes without it are cut off',
+        'now encrypting gossip with a key that was not accepted before: nodes without it are ' +
+          'cut off',
       );
     }
   }
@@ -132,8 +133,8 @@ export class GossipKeys {
   #tell(problem: string | null): void {
     if (problem === this.#problem) return;
     const from = this.#path;
-    if (problem === null) this.#log.info({ from }, 'the gossip key file is good again');
-    else this.#log.warn({ from, problem }, 'the gossip keys stay as they were');
+    if (problem === null) this.#log.info({ from }, 'the gossip key file is valid again');
+    else this.#log.warn({ from, problem }, 'still using the previous gossip keys');
   }
 }
 

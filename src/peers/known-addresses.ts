@@ -29,9 +29,7 @@ export async function readKnownAddresses({
   } catch (problem) {
     if (!isMissing(problem)) {
       const why = textOf(problem);
-      log.warn(
-        `Where the other nodes were last seen cannot be read from ${pathIn(stateDir)}: ${why}`,
-      );
+      log.warn(`Cannot read the last known peer addresses from ${pathIn(stateDir)}: ${why}`);
     }
     return [];
   }
@@ -46,7 +44,7 @@ export function keepKnownAddresses(
   const write = async (addresses: readonly string[]) => {
     const text = `${JSON.stringify(addresses.slice(0, mostAddresses))}\n`;
     await writeFileAtomically(path, text).catch((problem: unknown) => {
-      log.warn(`Where the other nodes are cannot be written to ${path}: ${textOf(problem)}`);
+      log.warn(`Cannot write the peer addresses to ${path}: ${textOf(problem)}`);
     });
   };
   return addresses$.pipe(concatMap(write)).subscribe();

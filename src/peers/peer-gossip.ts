@@ -18,8 +18,7 @@ const leaveTimeoutMs = 1_500;
 /** The most gossip warnings in a status, because anyone can send unreadable messages. */
 const maxGossipWarnings = 5;
 
-const untold =
-  'The other nodes cannot be told what this one does: its name and addresses are too long.';
+const untold = "Cannot gossip this node's state, because its name and addresses are too long.";
 const shorter = 'Use IP addresses or shorter host names.';
 
 /** Returns a node's gossip configuration, for both real and simulated sockets. */
@@ -202,7 +201,7 @@ export class PeerGossip {
     const problems = this.#gossip.standingProblems().map(({ message }) => message);
     const more = problems.length - maxGossipWarnings;
     const told = problems.slice(0, maxGossipWarnings).map((message) => `gossip: ${message}`);
-    const others = more > 0 ? [`gossip: the same goes for ${more} other addresses`] : [];
+    const others = more > 0 ? [`gossip: ${more} more addresses have problems`] : [];
     const own = this.#untold === null ? [] : [this.#untold];
     return [...own, ...(this.#discovery?.warnings() ?? []), ...told, ...others];
   }

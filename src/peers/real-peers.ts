@@ -36,7 +36,7 @@ export async function meetRealPeers(
   const { discovery, gossip, requiredSize } = config;
   const { host, port } = gossip.advertise;
   const own = hostPort(host, port);
-  log.info(`The other nodes find this one at ${own}.`);
+  log.info(`This node's gossip address is ${own}.`);
   if (discovery.methods.length > 0) {
     const access = { doToken: discovery.doToken, own, env: process.env };
     const ownAddresses = () =>
@@ -60,9 +60,9 @@ export async function meetRealPeers(
  */
 function gossipStartError(cause: GossipError): E2dError {
   const isTaken = cause.code === 'GOSSIP_ADDRESS_IN_USE';
-  return new E2dError(`This node cannot gossip: ${cause.message}.`, {
+  return new E2dError(`Cannot start gossip: ${cause.message}.`, {
     code: 'E2D_GOSSIP_ADDR',
-    ...(isTaken ? {} : { remedy: 'Give --gossip-addr an address and a port that e2d may use.' }),
+    ...(isTaken ? {} : { remedy: 'Set --gossip-addr to an address and port that e2d can bind.' }),
     cause,
   });
 }

@@ -62,7 +62,8 @@ export async function prepareWhileGossiping<T>(
         const remedy = problem.remedy ?? '';
         // Compare the remedy if there is one, because the message may name a new temporary file.
         const trouble = `${problem.code} ${remedy || problem.message}`;
-        if (trouble !== told) log.error({ remedy }, `${problem.message} This node waits.`);
+        if (trouble !== told)
+          log.error({ remedy }, `${problem.message} This node waits and retries.`);
         told = trouble;
         await waiting.onTrouble(problem, config);
       }
@@ -70,7 +71,7 @@ export async function prepareWhileGossiping<T>(
       const now = await waiting.reload();
       if (signal.aborted) return null;
       if (now === null || !isOfSameNode(now, config) || isDeepStrictEqual(now, config)) continue;
-      log.info('The configuration is another one by now, and this node goes on with that.');
+      log.info('The configuration has changed. Continuing with the new one.');
       config = now;
       await heard?.stop();
       heard = null;

@@ -34,7 +34,7 @@ export async function lowerStorage(
     const isThere = minorOf(cluster) === minor && minorOf(storage) === minor;
     if (isThere && (isBegun || (await isUnderWay(own, cluster, bounds)))) return;
     if (clock.nowMs() >= untilMs) {
-      throw new EtcdFault('deadline', `etcd has not taken its data to ${minor} yet.`);
+      throw new EtcdFault('deadline', `etcd has not downgraded its data to ${minor} yet.`);
     }
     await pause(lookEveryMs, clock, signal);
   }

@@ -61,7 +61,7 @@ export async function planVersion(
   const to = newestOf(asked) ?? newestAmong(here)(asked);
   if (from === undefined || to === null) {
     throw versionRefused(
-      from === undefined ? 'no member tells its version' : `no etcd ${asked} is known`,
+      from === undefined ? 'no member reports its version' : `etcd ${asked} is not a known version`,
     );
   }
   const way = versionPathOf({ from, to, running, here });
@@ -92,7 +92,8 @@ async function refuseDifferingData({ etcd, endpoints }: Asked): Promise<void> {
   const verdict = judgeData((await compareMembers(endpoints, [etcd.url])).members);
   if (verdict.kind === 'differing') {
     throw versionRefused(
-      `the data of ${joinWithAnd(verdict.names)} differs from that of most members: first "e2d node replace ${verdict.names[0]}"`,
+      `the data of ${joinWithAnd(verdict.names)} differs from the majority. Run ` +
+        `"e2d node replace ${verdict.names[0]}" first`,
     );
   }
   if (verdict.kind === 'disputed') throw versionRefused('the members have different data');

@@ -20,7 +20,7 @@ const beginWithinMs = 15_000;
 
 export const restartLockUnavailable: Refusal = {
   rule: 'S14',
-  sentence: 'the database is full, so that nobody can have the only turn to restart',
+  sentence: 'the restart lock cannot be taken, because the database is full',
 };
 
 export interface TurnDeps extends MembershipDeps {

@@ -114,7 +114,7 @@ export class ShutdownLog {
     const objects = await this.#objects.list(this.#prefix, this.#bounds);
     return objects.flatMap((object) => {
       if (object.problem !== undefined)
-        throw this.#unreadable(object, `is closed: ${object.problem}`);
+        throw this.#unreadable(object, `is not accessible: ${object.problem}`);
       const [, number, file] =
         /^(\d{1,15})\/([^/]+)$/.exec(object.key.slice(this.#prefix.length)) ?? [];
       return file === undefined ? [] : [{ number: Number(number), file, object }];

@@ -14,7 +14,7 @@ export function outdatedFlags(
   const dials = flagValue(args, 'peer-cert-file') !== null;
   if (listens === isSecure(urls.peerAdvertise) && dials === (tls !== null)) return null;
   return (
-    `etcd (process ${pid}) still runs with the flags of an earlier step of the TLS ` +
-    'migration: stop e2d with --on-exit=stop-etcd, and start it again'
+    `etcd (process ${pid}) still has the flags of an earlier TLS migration step. Stop e2d with ` +
+    '--on-exit=stop-etcd, and start it again'
   );
 }

@@ -12,8 +12,8 @@ export function refuseOldEtcd(
 ): void {
   if (tls === null || tls.migration === null) return;
   if (compareVersions(version, '3.5.0') >= 0) return;
-  throw new E2dError(`etcd ${version} cannot serve clients by TLS and in plain at once.`, {
+  throw new E2dError(`etcd ${version} cannot serve TLS and plaintext clients at the same time.`, {
     code: 'E2D_TLS_MIGRATION',
-    remedy: 'Upgrade to etcd 3.5 or later before the migration to TLS.',
+    remedy: 'Upgrade to etcd 3.5 or later before you migrate to TLS.',
   });
 }

@@ -37,13 +37,13 @@ export async function refuseMismatchedCas(
     .map(({ node }) => node);
   if (strangers.length === 0) return;
   throw new E2dError(
-    `This node and ${strangers.join(' and ')} have certificates of different authorities, and ` +
-      'could not talk over TLS.',
+    `This node and ${strangers.join(' and ')} have certificates from different CAs, so they ` +
+      'could not connect over TLS.',
     {
       code: 'E2D_TLS_MIGRATION',
       remedy:
-        'Make the certificates of all nodes with one authority ("e2d pki init" once, "e2d pki ' +
-        'gencerts" for each node), and start each node with --tls-migration=prepare again.',
+        'Issue all certificates from one CA: run "e2d pki init" once, and "e2d pki gencerts" ' +
+        'for each node. Then restart each node with --tls-migration=prepare.',
     },
   );
 }

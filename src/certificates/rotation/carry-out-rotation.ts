@@ -121,8 +121,9 @@ export async function abortRotation(
   if (rotation?.phase !== 'trust-both') {
     const why =
       rotation === null || !isUnderWay(rotation.phase)
-        ? 'No change of authorities is under way.'
-        : 'Certificates of the new authority were issued already: it can only be finished.';
+        ? 'No CA rotation is in progress.'
+        : 'Cannot abort the CA rotation, because the new CA has already issued certificates. ' +
+          'Complete it instead.';
     refuse([why]);
     return false;
   }
@@ -131,8 +132,8 @@ export async function abortRotation(
     .map(({ name }) => name);
   if (beyond.length > 0) {
     refuse([
-      'The change can only be finished: some members have certificates of the new authority ' +
-        `already, or trust it alone (${beyond.join(', ')}).`,
+      'Cannot abort the CA rotation, because some members already have certificates from the ' +
+        `new CA or trust only that CA (${beyond.join(', ')}). Complete it instead.`,
     ]);
   }
   return changeRotation(
@@ -151,10 +152,10 @@ type Named = ReturnType<typeof readCertificates>[number];
 function namedAuthority(pem: string): Named {
   const [certificate, ...more] = readCertificates(pem);
   if (certificate !== undefined && more.length === 0) return certificate;
-  const held = more.length === 0 ? 'holds no certificate' : 'holds several certificates';
+  const held = more.length === 0 ? 'contains no certificate' : 'contains several certificates';
   throw refusal(
-    `The file of the old authority ${held}.`,
-    'Name a file that holds only the old one, with --old-ca-cert.',
+    `The old CA file ${held}.`,
+    'Pass a file that contains only the old CA with --old-ca-cert.',
   );
 }
 
@@ -163,30 +164,30 @@ function written({ x509, fingerprint }: Named): Rotation['old'] {
 }
 
 function warranted(change: Pick<Rotation, 'id' | 'old' | 'new'>, key: string): string {
-  const remedy = 'Name its private key (PEM) with --old-ca-key.';
+  const remedy = "Pass the old CA's private key (PEM) with --old-ca-key.";
   try {
     const warrant = signRotation(change, key);
     if (isSignedByOldCa({ ...change, warrant })) return warrant;
   } catch {
-    throw refusal('The private key of the old authority cannot be read.', remedy);
+    throw refusal('Cannot read the private key of the old CA.', remedy);
   }
-  throw refusal('The key that is given is not that of the old authority.', remedy);
+  throw refusal('The private key does not match the old CA.', remedy);
 }
 
 function authorityProblems(from: Named, to: Named, now: Date): readonly string[] {
-  if (from.fingerprint === to.fingerprint) return ['The new authority is the old one.'];
+  if (from.fingerprint === to.fingerprint) return ['The new CA is the same as the old CA.'];
   const problems = [from, to]
     .filter(({ usages }) => !usages.ca)
-    .map(({ subject }) => `The certificate of "${subject}" is not that of an authority.`);
+    .map(({ subject }) => `"${subject}" is not a CA certificate.`);
   const hasSameKey = from.x509.publicKey.equals(to.x509.publicKey);
   if (from.subject === to.subject && !hasSameKey) {
     problems.push(
-      `Both authorities are called "${to.subject}", so that clients could mistake one for the ` +
-        'other: make the new one with another name (e2d pki init --name).',
+      `Both CAs are named "${to.subject}", so clients could confuse them. Create the new CA ` +
+        'with another name (e2d pki init --name).',
     );
   }
   if (now < to.notBefore || now >= to.notAfter)
-    problems.push('The new authority is not valid now.');
+    problems.push('The new CA has expired or is not valid yet.');
   return problems;
 }
 
@@ -201,8 +202,8 @@ function memberProblems(
   const silent = members.filter(({ id }) => !reports.has(id));
   const problems = silent.map(
     ({ id, name }) =>
-      `Member ${name === '' ? id : name} has not told whom it trusts: have an e2d of this version ` +
-      'run there, with TLS.',
+      `Member ${name === '' ? id : name} has not reported which CAs it trusts. Run this ` +
+      'version of e2d there, with TLS.',
   );
   const authorities = { old: written(rotation.old), new: written(rotation.new) };
   const known = members.flatMap(({ id }) => reports.get(id)?.trusted ?? []);
@@ -210,7 +211,7 @@ function memberProblems(
     ['old', 'both'].includes(trustOf(held, authorities)),
   );
   if (isTrusted || known.length === 0) return problems;
-  return [...problems, `No node trusts the old authority "${rotation.old.subject}".`];
+  return [...problems, `No node trusts the old CA "${rotation.old.subject}".`];
 }
 
 function refuse(problems: readonly string[]): void {
@@ -220,6 +221,6 @@ function refuse(problems: readonly string[]): void {
 function refusal(sentence: string, remedy?: string): E2dError {
   return new E2dError(sentence, {
     code: 'E2D_ROTATION_REFUSED',
-    remedy: remedy ?? 'Nothing was changed; docs/pki-rotation.md tells what must be so first.',
+    remedy: remedy ?? 'Nothing was changed. See docs/pki-rotation.md for the prerequisites.',
   });
 }

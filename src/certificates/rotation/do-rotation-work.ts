@@ -32,9 +32,9 @@ function byHand(
   { rotation, why }: { readonly rotation: Rotation; readonly why: string },
 ): string {
   const action = {
-    'trust-both': `add the new authority (${rotation.new.fingerprint}) to it beside the old one`,
-    'drop-old': `take the old authority (${rotation.old.fingerprint}) out of it`,
-    'drop-new': `take the new authority (${rotation.new.fingerprint}) out of it`,
+    'trust-both': `Add the new CA (${rotation.new.fingerprint}) to it, alongside the old CA,`,
+    'drop-old': `Remove the old CA (${rotation.old.fingerprint}) from it`,
+    'drop-new': `Remove the new CA (${rotation.new.fingerprint}) from it`,
   }[work];
-  return `${path} cannot be replaced (${why.replace(/\.$/, '')}): ${action} by hand.`;
+  return `Cannot replace ${path} (${why.replace(/\.$/, '')}). ${action} manually.`;
 }

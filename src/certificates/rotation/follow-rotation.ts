@@ -131,7 +131,7 @@ export class RotationFollower {
     const problems = this.#problems;
     await this.#look();
     if (problems.length === 0) return;
-    throw new E2dError(`The authorities are being changed. ${problems.join(' ')}`, {
+    throw new E2dError(`The CA rotation is blocked. ${problems.join(' ')}`, {
       code: 'E2D_ROTATION_OBSTRUCTED',
     });
   }
@@ -209,7 +209,7 @@ export class RotationFollower {
       if (signal.aborted || this.#demand$.value === null) return;
       const said = textOf(problem);
       if (said !== this.#warned) {
-        this.#parts.log.warn(`The change of authorities cannot be followed: ${said}`);
+        this.#parts.log.warn(`Cannot check the progress of the CA rotation: ${said}`);
       }
       this.#warned = said;
     }
@@ -219,14 +219,14 @@ export class RotationFollower {
 function retiredCaWarning({ phase, ...rotation }: Rotation, { trusted }: NodeFiles): string {
   const gone = phase === 'done' ? rotation.old : rotation.new;
   return (
-    `The authority ${gone.fingerprint}, which the cluster has given up, is back in ` +
-    `${trusted.join(' or ')}: take it out, unless whoever shows a certificate of it is to get in.`
+    `The retired CA ${gone.fingerprint} is back in ${trusted.join(' or ')}. Remove it, or ` +
+    'anyone with a certificate from that CA can connect.'
   );
 }
 
 const sentences: Readonly<Record<RotationWork, string>> = {
-  'trust-both': 'The authorities are being changed: both stand in these files now.',
-  'take-certificates': 'The authorities are being changed: these certificates are of the new one.',
-  'drop-old': 'The authorities are being changed: the old one was taken out of these files.',
-  'drop-new': 'The change of authorities is called off: the new one was taken out of these files.',
+  'trust-both': 'CA rotation: these files now contain both CAs.',
+  'take-certificates': 'CA rotation: installed these certificates from the new CA.',
+  'drop-old': 'CA rotation: removed the old CA from these files.',
+  'drop-new': 'CA rotation aborted: removed the new CA from these files.',
 };

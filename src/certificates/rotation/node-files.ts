@@ -50,7 +50,7 @@ export async function factsOf(
     try {
       return readCertificates(await read(path));
     } catch (problem) {
-      problems.push(`The file ${path} cannot be read (${textOf(problem)}): mend it.`);
+      problems.push(`Cannot read ${path} (${textOf(problem)}). Fix the file.`);
       return [];
     }
   };

@@ -58,7 +58,7 @@ function readPart(
   try {
     standing = readProgress(report, view.rotation);
   } catch {
-    return { ...unread, problems: [`What the e2d of ${nameOf(member)} has told cannot be read.`] };
+    return { ...unread, problems: [`Cannot parse the report from e2d on ${nameOf(member)}.`] };
   }
   const { reissuable, refused } = wantedBy(member, report, { ...view, standing, now });
   const problems = [...report.problems, ...refused];
@@ -84,7 +84,7 @@ function wantedBy(
     if (leaf === undefined || leaf.usages.ca || reissued.has(leaf.fingerprint)) continue;
     const flaws = examine({
       certificate: { path, pem: certificate },
-      authorities: { path: 'the old authority', pem: rotation.old.certificate },
+      authorities: { path: 'the old CA', pem: rotation.old.certificate },
       ...useOf(role, member),
       now,
     });

@@ -33,7 +33,7 @@ export async function takeCertificates(request: TakeRequest): Promise<WorkDone> 
   const taken: { path: string; content: string; kind: 'certificate' }[] = [];
   for (const pair of pairs) {
     const found = await lookAt(pair, request).catch((cause) => textOf(cause));
-    if (typeof found === 'string') problems.push(`${pair.certFile} was left as it is: ${found}.`);
+    if (typeof found === 'string') problems.push(`${pair.certFile} was not replaced: ${found}.`);
     else if (found !== null) {
       taken.push({ path: pair.certFile, content: found.content, kind: 'certificate' });
     }
@@ -51,8 +51,8 @@ export async function takeCertificates(request: TakeRequest): Promise<WorkDone> 
 
 function byHand(path: string, why: string): string {
   return (
-    `${path} cannot be replaced (${why.replace(/\.$/, '')}): put the certificate there by hand; ` +
-    '"e2d pki rotate --status --json" has it.'
+    `Cannot replace ${path} (${why.replace(/\.$/, '')}). Run "e2d pki rotate --status --json" ` +
+    'to get the certificate, and install it manually.'
   );
 }
 
@@ -69,16 +69,17 @@ async function lookAt(
   if (before === undefined || issuerOf(text, rotation) !== 'old') return null;
   const content = reissued.get(before.fingerprint);
   if (content === undefined) return null;
-  if (text.includes('PRIVATE KEY')) return 'it holds its key, too, and must be replaced by hand';
+  if (text.includes('PRIVATE KEY'))
+    return 'it also contains the private key, so replace it manually';
   const [after, ...more] = readCertificates(content);
-  if (after === undefined || more.length > 0) return 'what was issued for it is no certificate';
-  if (issuerOf(content, rotation) !== 'new') return 'what was issued is not of the new authority';
+  if (after === undefined || more.length > 0) return 'the replacement is not a single certificate';
+  if (issuerOf(content, rotation) !== 'new') return 'the replacement is not signed by the new CA';
   const isOfKey = after.x509.checkPrivateKey(createPrivateKey(await access.read(keyFile)));
-  if (!isOfKey) return `what was issued is not for the key ${keyFile}`;
-  if (!hasSameNamesAndUsages(before, after)) return 'what was issued has other names or usages';
+  if (!isOfKey) return `the replacement does not match the key ${keyFile}`;
+  if (!hasSameNamesAndUsages(before, after)) return 'the replacement has different names or usages';
   const isCurrent =
     after.notAfter > now && after.notBefore.getTime() <= now.getTime() + clockSkewMs;
-  return isCurrent ? { content } : 'what was issued is not valid now';
+  return isCurrent ? { content } : 'the replacement has expired or is not valid yet';
 }
 
 function hasSameNamesAndUsages(before: Certificate, after: Certificate): boolean {

@@ -37,7 +37,7 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
   const closed = found.find(({ problem }) => problem !== undefined);
   if (closed !== undefined) {
     const { key, problem: detail = '' } = closed;
-    throw storeError('failed', { place: objects.place, doing: `look into "${key}"`, detail });
+    throw storeError('failed', { place: objects.place, doing: `list "${key}"`, detail });
   }
   const read = <Value>(object: StoredObject, schema: z.ZodType<Value>) =>
     // Use a new reader each time, because a reader caches and these files change.
