@@ -64,8 +64,7 @@ function localEtcdWithoutQuorum(context: NodeContext): WaitReport | null {
   const witnesses = witnessesNow(context);
   if (witnesses.length === 0) return null;
   const sentence =
-    `${ownTrouble(context)}. ` +
-    `The cluster still has quorum, according to ${namesOf(witnesses)}`;
+    `${ownTrouble(context)}. ` + `The cluster still has quorum, according to ${namesOf(witnesses)}`;
   return { rule: null, sentence, command: null };
 }
 

@@ -94,8 +94,8 @@ test('every command that accepts --cluster-name gets it', () => {
   expect(ofNode.length).toBeGreaterThan(20);
   for (const { words } of ofNode) {
     const line = `e2d ${words.join(' ')}`;
-    expect(shown(`"${line} x"`, ['cluster-name', 'events'])).toBe(
-      `"${line} --cluster-name events x"`,
+    expect(shown(`"${line} --x"`, ['cluster-name', 'events'])).toBe(
+      `"${line} --cluster-name events --x"`,
     );
   }
 });

@@ -21,7 +21,7 @@ test.each([
   ['one leader', [view('a', 'a'), view('b', 'a')], []],
   ['a member that does not answer', [view('a', 'a'), view('b', null, null)], []],
   ['two leaders', [view('a', 'a'), view('b', 'b')], ['follow different leaders (a: a; b: b)']],
-  ['two clusters', [view('a', 'a'), view('b', 'a', 'c2')], ['are of different clusters']],
+  ['two clusters', [view('a', 'a'), view('b', 'a', 'c2')], ['belong to different clusters']],
 ])('distinguishes a split from a transient difference: %s', (_, views, expected) => {
   const splits = expected.map((part) => expect.stringContaining(part));
   expect(splitBrainMessages(views)).toEqual(splits);
