@@ -49,7 +49,7 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
       { by: 'ann@db1', why: 'moving racks', leftMs: 7_140_000 },
       ' for another 1h59m by ann@db1 (moving racks)',
     ],
-    [{ by: null, why: null, leftMs: null }, ' by somebody (what for cannot be read)'],
+    [{ by: null, why: null, leftMs: null }, ' by an unknown operator (reason unreadable)'],
     [
       {
         by: 'ann@db1',
@@ -58,7 +58,7 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
         leftMs: null,
         isEndless: true as const,
       },
-      ' without an end, ordered 2026-12-20T09:00:00Z by ann@db1 (it)',
+      ' indefinitely, requested 2026-12-20T09:00:00Z by ann@db1 (it)',
     ],
   ])('shows in the headline that the cluster is paused: %j', (pause, words) => {
     const [first] = renderStatus({ ...degraded, pause }).split('\n');
