@@ -40,7 +40,7 @@ export function decodeHeader(bytes: Uint8Array): Header | HeaderProblem {
     return new HeaderProblem('foreign', `its first line ${value.problem}`);
   }
   if (!isObject(value) || value['format'] !== formatName) {
-    return new HeaderProblem('foreign', `its first line does not say "format":"${formatName}"`);
+    return new HeaderProblem('foreign', `its first line does not contain "format":"${formatName}"`);
   }
   const { version } = value;
   if (version !== 1 && version !== formatVersion) {
@@ -56,9 +56,9 @@ export function decodeHeader(bytes: Uint8Array): Header | HeaderProblem {
 export function decodeLine(bytes: Uint8Array): Exclude<LogLine, Header> | LineProblem {
   const value = parse(bytes);
   if (value instanceof LineProblem) return value;
-  if (!isObject(value)) return new LineProblem('is no JSON object');
+  if (!isObject(value)) return new LineProblem('is not a JSON object');
   if ('format' in value) {
-    return new LineProblem('begins another segment: segments are read one by one, not joined');
+    return new LineProblem('is the header of another segment (segments must not be concatenated)');
   }
   const schema = 'again' in value ? repeatSchema : entrySchema;
   const checked = schema.safeParse(value);
@@ -70,21 +70,21 @@ function parse(bytes: Uint8Array): unknown {
   try {
     text = textDecoder.decode(bytes);
   } catch {
-    return new LineProblem('is no UTF-8 text');
+    return new LineProblem('is not valid UTF-8');
   }
   try {
     return JSON.parse(text) as unknown;
   } catch {
-    return new LineProblem('is no JSON');
+    return new LineProblem('is not valid JSON');
   }
 }
 
 function wrong(error: z.ZodError | null): string {
-  if (error === null) return 'nests too deep';
+  if (error === null) return 'is nested too deeply';
   const [issue] = error.issues;
   const place = issue === undefined ? '' : shortened(issue.path.map(String).join('.'), 100);
-  const what = shortened(issue?.message ?? 'it is of another shape', 200);
-  return place === '' ? `is wrong: ${what}` : `is wrong at ${place}: ${what}`;
+  const what = shortened(issue?.message ?? 'unexpected structure', 200);
+  return place === '' ? `is invalid: ${what}` : `is invalid at ${place}: ${what}`;
 }
 
 /** A deeply nested checkpoint can overflow the stack during validation. */
@@ -104,7 +104,7 @@ interface TooDeep {
 
 function scalarText(value: unknown): string {
   const isScalar = ['string', 'number', 'boolean'].includes(typeof value);
-  return isScalar ? JSON.stringify(value).slice(0, 40) : 'no number';
+  return isScalar ? JSON.stringify(value).slice(0, 40) : 'not a number';
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

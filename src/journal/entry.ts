@@ -34,13 +34,13 @@ const chainHash = z
 
 const checkpointSchema = z
   .object({
-    seq: sequenceNumber.describe('Of the last entry before this segment.'),
+    seq: sequenceNumber.describe('Sequence number of the last entry before this segment.'),
     value: stateValue,
     context: plainObject,
-    children: z.array(z.string()).describe('Ids of the actors that run.'),
+    children: z.array(z.string()).describe('IDs of the running actors.'),
     actors: z.unknown().describe('The state of the child charts.').optional(),
   })
-  .describe('The chart at rest before the segment’s first entry: replay goes on from it.');
+  .describe('The state before the segment’s first entry. Replay starts from it.');
 
 export const headerSchema = z
   .object({
@@ -49,40 +49,38 @@ export const headerSchema = z
     run: z
       .string()
       .min(1)
-      .describe('Another for every start of e2d; `seq` counts on from segment to segment.'),
-    segment: z.int().positive().describe('From 1.'),
-    node: z.string().nullable().describe('The node’s name; null while it has none yet.'),
-    begunAt: z.iso.datetime().describe('Wall time at which the segment was begun, for people.'),
+      .describe('Unique for each start of e2d. `seq` continues across the segments of a run.'),
+    segment: z.int().positive().describe('Number of the segment in its run, starting at 1.'),
+    node: z.string().nullable().describe('The node’s name, or null if it has none yet.'),
+    begunAt: z.iso.datetime().describe('Wall-clock time at which the segment was started.'),
     begunAtMs: monotonicMs.describe('The same instant on the monotonic clock.'),
     e2d: z.string().describe('Version of e2d.'),
     commit: z
       .string()
       .nullish()
-      .describe('The commit that e2d was built from; null where that is not known.'),
+      .describe('The commit that e2d was built from, or null if unknown.'),
     etcd: z
       .string()
       .nullable()
-      .describe(
-        'Version of etcd; null while it is not found yet: the result of `prepare` says it.',
-      ),
+      .describe('Version of etcd, or null if not known yet. The result of `prepare` then has it.'),
     decisionRevision: z
       .int()
       .describe('Tells replay which intended changes came after this log. Absent in format 1.')
       .optional(),
     charts: z.record(z.string(), z.string()).describe('Definition hash of each chart by its name.'),
     settings: plainObject.describe('The chart’s input.'),
-    config: plainObject.describe('The configuration with every secret taken out.'),
+    config: plainObject.describe('The configuration, with all secrets redacted.'),
     checkpoint: checkpointSchema
       .nullable()
-      .describe('Null where the segment begins with the first step of the run.'),
+      .describe('Null if the segment starts with the first step of the run.'),
   })
   .describe('The first line of every segment.');
 
 const effectSchema = z.discriminatedUnion('kind', [
   z
     .object({ kind: z.literal('start'), id: z.string(), src: z.string(), input: z.unknown() })
-    .describe('An actor is started; the input of an effect holds its reason.'),
-  z.object({ kind: z.literal('stop'), id: z.string() }).describe('An actor is stopped.'),
+    .describe('Starts an actor. An effect’s input includes its reason.'),
+  z.object({ kind: z.literal('stop'), id: z.string() }).describe('Stops an actor.'),
   z
     .object({
       kind: z.literal('schedule'),
@@ -90,23 +88,23 @@ const effectSchema = z.discriminatedUnion('kind', [
       delayMs: z.number().nonnegative(),
       event: anyEvent,
     })
-    .describe('A timer is set; the event comes when it fires.'),
-  z.object({ kind: z.literal('cancel'), id: z.string() }).describe('A timer is cancelled.'),
+    .describe('Sets a timer that sends the event when it fires.'),
+  z.object({ kind: z.literal('cancel'), id: z.string() }).describe('Cancels a timer.'),
 ]);
 
 export const entrySchema = z
   .object({
     seq: sequenceNumber.describe(
-      'Counts from 1 in each run, without a gap but where recording was not possible.',
+      'Starts at 1 in each run. It has gaps only where recording failed.',
     ),
     atMs: monotonicMs,
-    actor: z.string().describe('The chart that the event was for.'),
+    actor: z.string().describe('The chart that received the event.'),
     event: anyEvent,
     state: z.string().describe('The state after the event, parallel regions in parentheses.'),
     effects: z.array(effectSchema),
     hash: chainHash,
   })
-  .describe('One step of the chart: what came in, and what followed from it.');
+  .describe('One step of the chart: an event, and the resulting state and effects.');
 
 /**
  * A repeat of the latest entry with the same type of event in this segment, at another time and
@@ -117,10 +115,10 @@ export const repeatSchema = z
     seq: sequenceNumber,
     atMs: monotonicMs,
     again: sequenceNumber.describe(
-      'Sequence number of the entry whose event came again: the latest of its type here.',
+      'Sequence number of the repeated entry: the latest of its type in this segment.',
     ),
     eventAtMs: monotonicMs
-      .describe('The event’s own `atMs`, where it has one that is another than the line’s.')
+      .describe('The event’s own `atMs`, if it differs from that of the line.')
       .optional(),
     hash: chainHash,
   })

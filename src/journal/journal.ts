@@ -102,7 +102,7 @@ class EventJournal implements Journal {
       current: () => (this.#segment === null ? null : basename(this.#segment.file.path)),
       onTrouble: (thrown) =>
         options.onTrouble(
-          `Old segments of the event log are not tidied: ${systemFailure(thrown)}.`,
+          `Cannot compress or delete old event log segments: ${systemFailure(thrown)}.`,
         ),
     });
     this.#attempt(options.clock.nowMs(), () => this.#begin(options.clock.nowMs()));
@@ -137,13 +137,13 @@ class EventJournal implements Journal {
     if (this.#segment !== null && this.#isFull(this.#segment, atMs)) this.#endSegment();
     const { file, encoder } = this.#segment ?? this.#begin(atMs);
     if (atMs >= this.#watchAtMs) {
-      if (!file.isThere()) throw new Error('its file was removed');
+      if (!file.isThere()) throw new Error('the file was deleted');
       this.#watchAtMs = atMs + watchMs;
     }
     file.append(encoder.encode(step));
     if (this.#problem === null) return;
     this.#problem = null;
-    this.#options.onRecovered('Events are recorded again.');
+    this.#options.onRecovered('Writing to the event log has resumed.');
   }
 
   /** Runs `act`. On failure, closes the segment and starts the next one after a delay. */
@@ -153,11 +153,11 @@ class EventJournal implements Journal {
     } catch (error) {
       this.#abandonSegment();
       this.#retryAtMs = atMs + retryMs;
-      const wasWell = this.#problem === null;
+      const isFirstFailure = this.#problem === null;
       this.#problem = systemFailure(error);
-      if (!wasWell) return;
+      if (!isFirstFailure) return;
       this.#options.onTrouble(
-        `Events are not recorded: ${this.#problem}. The node runs on, and tries again.`,
+        `Cannot write the event log: ${this.#problem}. The node keeps running and will retry.`,
       );
     }
   }

@@ -27,9 +27,9 @@ export async function* bytesOf(source: LogSource): AsyncGenerator<Uint8Array> {
     yield* unpacked(typeof source === 'string' ? await chunksOfFile(source) : source.bytes);
   } catch (error) {
     if (error instanceof E2dError) throw error;
-    throw new E2dError(`The event log ${name} cannot be read: ${readFailure(error)}.`, {
+    throw new E2dError(`Cannot read the event log ${name}: ${readFailure(error)}.`, {
       code: 'E2D_LOG_UNREADABLE',
-      remedy: 'Give the path of a segment, or of a folder of segments, that this user can read.',
+      remedy: 'Pass a segment, or a directory of segments, that this user can read.',
       cause: error,
     });
   }

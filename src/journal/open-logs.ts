@@ -43,7 +43,7 @@ export async function openLogs(
     const header = await headerOf(source);
     if (header instanceof E2dError) {
       unfinished.push(header);
-      options.onNote?.({ kind: 'unfinished', file, sentence: `${header.message} It is left out.` });
+      options.onNote?.({ kind: 'unfinished', file, sentence: `${header.message} It was skipped.` });
       continue;
     }
     const segments = runs.get(header.run) ?? [];
@@ -84,7 +84,7 @@ async function readableBytes({ source }: RecordedSegment): Promise<number> {
 function recordedRun(found: readonly RecordedSegment[], options: ReadOptions): RecordedRun {
   const segments = [...found].sort((a, b) => a.header.segment - b.header.segment);
   const [first] = segments;
-  if (first === undefined) throw new Error('a run without a segment');
+  if (first === undefined) throw new Error('the run has no segment');
   return {
     run: first.header.run,
     header: first.header,
@@ -113,12 +113,12 @@ async function* linesOf(
 
 function gapNote(file: string, first: number, last: number): LogNote {
   const missing = first === last ? `entry ${first} is` : `entries ${first} to ${last} are`;
-  const sentence = `Before ${file}, ${missing} missing: not recorded, or in a file not given.`;
+  const sentence = `Before ${file}, ${missing} missing: not recorded, or in another file.`;
   return { kind: 'gap', file, sentence };
 }
 
 function twiceNote(file: string, other: string): LogNote {
-  const sentence = `${file} is the same segment as ${other}, and is left out.`;
+  const sentence = `Skipped ${file}, because it is the same segment as ${other}.`;
   return { kind: 'twice', file, sentence };
 }
 
@@ -128,7 +128,7 @@ async function headerOf(source: LogSource): Promise<Header | E2dError> {
     for await (const line of readLog(source)) {
       if ('format' in line) return line;
     }
-    throw new Error('a log that begins with no header');
+    throw new Error('the log has no header');
   } catch (error) {
     const isOurs = parseSegmentName(basename(sourceName(source))) !== null;
     if (isOurs && error instanceof E2dError && error.cause instanceof UnfinishedSegment) {
@@ -151,7 +151,7 @@ async function expand(path: string): Promise<readonly string[]> {
   if (names === null) return [path];
   const segments = names.filter((name) => /\.jsonl(\.gz)?$/.test(name));
   if (segments.length > 0) return segments.map((name) => join(path, name));
-  throw unreadable(`The folder ${path} holds no event log`);
+  throw unreadable(`The directory ${path} contains no event log`);
 }
 
 /** Returns the names in a directory, or null if the path is not a directory. */
@@ -159,13 +159,13 @@ async function namesIn(path: string): Promise<readonly string[] | null> {
   try {
     return (await stat(path)).isDirectory() ? (await readdir(path)).sort() : null;
   } catch (error) {
-    throw unreadable(`The event log ${path} cannot be read: ${systemFailure(error)}`);
+    throw unreadable(`Cannot read the event log ${path}: ${systemFailure(error)}`);
   }
 }
 
 function unreadable(problem: string): E2dError {
   return new E2dError(`${problem}.`, {
     code: 'E2D_LOG_UNREADABLE',
-    remedy: 'Name a file or folder of <state-dir>/events that this user can read.',
+    remedy: 'Pass <state-dir>/events, or a file in it, and check that this user can read it.',
   });
 }

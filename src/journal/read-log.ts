@@ -60,7 +60,7 @@ export async function* readLog(
     if (entry === undefined) {
       throw damaged(
         sourceName(source),
-        `line ${number} repeats entry ${line.again}, which is gone`,
+        `line ${number} repeats entry ${line.again}, which is missing`,
       );
     }
     const repeated = expandRepeat(entry, line);
@@ -134,7 +134,7 @@ function headerOf(name: string, { bytes, isTerminated }: RawLine): Header {
   const { kind, problem } = header;
   if (kind === 'version') {
     throw new E2dError(
-      `${name} is an event log, but ${problem}, and this e2d reads versions 1 and 2.`,
+      `Cannot read the event log ${name}: ${problem}, but this e2d reads only versions 1 and 2.`,
       {
         code: 'E2D_LOG_VERSION',
         remedy: 'Use the version of e2d that recorded it.',
@@ -146,14 +146,14 @@ function headerOf(name: string, { bytes, isTerminated }: RawLine): Header {
 }
 
 function tornNote(file: string, line: number): LogNote {
-  const sentence = `${file} ends in the middle of line ${line}, which is left out.`;
+  const sentence = `${file} ends in the middle of line ${line}. That line was skipped.`;
   return { kind: 'torn', file, sentence };
 }
 
 function foreign(name: string, problem: string, cause?: UnfinishedSegment): E2dError {
-  return new E2dError(`${name} is no event log of e2d: ${problem}.`, {
+  return new E2dError(`${name} is not an e2d event log: ${problem}.`, {
     code: 'E2D_LOG_FOREIGN',
-    remedy: 'Give files, or a folder, from <state-dir>/events of a node.',
+    remedy: "Pass a node's <state-dir>/events directory, or files from it.",
     cause,
   });
 }
@@ -161,6 +161,6 @@ function foreign(name: string, problem: string, cause?: UnfinishedSegment): E2dE
 function damaged(name: string, problem: string): E2dError {
   return new E2dError(`The event log ${name} is damaged: ${problem}.`, {
     code: 'E2D_LOG_DAMAGED',
-    remedy: 'Copy it again from the node, or leave this segment out.',
+    remedy: 'Copy it from the node again, or omit this segment.',
   });
 }

@@ -54,7 +54,7 @@ export class SegmentFile {
     try {
       for (let done = 0; done < line.length; ) {
         const written = this.#calls.writeSync(this.#fd, line, done, line.length - done);
-        if (written === 0) throw new Error('the system takes no more bytes');
+        if (written === 0) throw new Error('the write returned 0 bytes');
         done += written;
       }
     } catch (error) {

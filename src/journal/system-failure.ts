@@ -1,15 +1,15 @@
 import { textOf } from '../errors/e2d-error.ts';
 
 const sentences: Readonly<Record<string, string>> = {
-  EACCES: 'permission is denied',
-  EDQUOT: 'the disk quota is used up',
-  EIO: 'the disk does not work as it should (EIO)',
+  EACCES: 'permission denied',
+  EDQUOT: 'disk quota exceeded',
+  EIO: 'disk I/O error (EIO)',
   EISDIR: 'it is a directory',
-  EMFILE: 'too many files are open',
-  ENOENT: 'there is no such file',
-  ENOSPC: 'no space is left on the device',
-  ENOTDIR: 'a part of its path is no directory',
-  EPERM: 'it is not permitted',
+  EMFILE: 'too many open files',
+  ENOENT: 'no such file or directory',
+  ENOSPC: 'no space left on device',
+  ENOTDIR: 'part of the path is not a directory',
+  EPERM: 'operation not permitted',
   EROFS: 'the file system is read-only',
 };
 

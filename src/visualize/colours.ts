@@ -24,23 +24,28 @@ export const QUIET = '#64748b';
 export const ACTIVE: Palette = { fill: '#fde047', stroke: '#a16207' };
 
 export const palettes: Readonly<Record<StateColour, StatePalette>> = {
-  resting: { colour: 'grey', fill: '#f8fafc', stroke: '#64748b', meaning: 'a state of its own' },
+  resting: { colour: 'grey', fill: '#f8fafc', stroke: '#64748b', meaning: 'idle' },
   working: {
     colour: 'blue',
     fill: '#eff6ff',
     stroke: '#2563eb',
-    meaning: 'something is being done',
+    meaning: 'work in progress',
   },
-  good: { colour: 'green', fill: '#f0fdf4', stroke: '#16a34a', meaning: 'all is well' },
-  waiting: { colour: 'amber', fill: '#fffbeb', stroke: '#d97706', meaning: 'waiting for facts' },
-  alarm: { colour: 'red', fill: '#fef2f2', stroke: '#dc2626', meaning: 'something is wrong' },
+  good: { colour: 'green', fill: '#f0fdf4', stroke: '#16a34a', meaning: 'healthy' },
+  waiting: {
+    colour: 'amber',
+    fill: '#fffbeb',
+    stroke: '#d97706',
+    meaning: 'waiting for information',
+  },
+  alarm: { colour: 'red', fill: '#fef2f2', stroke: '#dc2626', meaning: 'problem' },
   operator: {
     colour: 'violet',
     fill: '#faf5ff',
     stroke: '#9333ea',
-    meaning: 'a person has to decide',
+    meaning: 'needs an operator',
   },
-  end: { colour: 'dark', fill: '#e2e8f0', stroke: '#334155', meaning: 'the end' },
+  end: { colour: 'dark', fill: '#e2e8f0', stroke: '#334155', meaning: 'final state' },
 };
 
 /** Colours by tag. If a state has several of these tags, the first one listed wins. */

@@ -50,10 +50,13 @@ function line(colour: string, more = ''): string {
 }
 
 const SIGNS: readonly Entry[] = [
-  { sign: box(ACTIVE.fill, ACTIVE.stroke), meaning: 'active at the moment shown' },
-  { sign: box('none', QUIET, ' stroke-dasharray="4 3"'), meaning: 'any state, or one elsewhere' },
-  { sign: `<circle cx="14" cy="7" r="5" fill="${INK}"/>`, meaning: 'starts here' },
+  { sign: box(ACTIVE.fill, ACTIVE.stroke), meaning: 'active state' },
+  {
+    sign: box('none', QUIET, ' stroke-dasharray="4 3"'),
+    meaning: 'any state, or a state outside this diagram',
+  },
+  { sign: `<circle cx="14" cy="7" r="5" fill="${INK}"/>`, meaning: 'initial state' },
   { sign: line(arrowColour('event')), meaning: 'event [guard] (safety rule)' },
-  { sign: line(arrowColour('error')), meaning: 'failed' },
-  { sign: line(arrowColour('delay'), ' stroke-dasharray="5 3"'), meaning: 'after a time' },
+  { sign: line(arrowColour('error')), meaning: 'error' },
+  { sign: line(arrowColour('delay'), ' stroke-dasharray="5 3"'), meaning: 'timer' },
 ];

@@ -13,9 +13,9 @@ export function renderChartPage(chart: Chart): string {
   const hash = definitionHash(chart);
   return [
     GENERATED,
-    `# The ${chart.name} chart in tables\n`,
+    `# The ${chart.name} chart: states and transitions\n`,
     `${chart.root.description ?? ''} ${sizeOf(chart)} Definition hash: \`${hash}\`.\n`,
-    `[Picture](README.md#${chart.name}).\n`,
+    `[Diagram](README.md#${chart.name}).\n`,
     '## States\n',
     renderStateTable(chart),
     '## Transitions\n',
@@ -24,9 +24,10 @@ export function renderChartPage(chart: Chart): string {
   ].join('\n');
 }
 
-const ABOUT_TRANSITIONS = `Every transition, those without an event (\`always\`), after a time (\`after\`) and at the end of a
-task (\`done\`, \`error\`) included. Where several of one state take the same event, the first whose
-guard holds is taken. The effects are what it notes down, and then what runs because of it.
+const ABOUT_TRANSITIONS = `The table includes transitions without an event
+(\`always\`), on a timer (\`after\`), and on the
+result of an effect (\`done\`, \`error\`). If a state has several transitions for one event, the
+first whose guard passes is taken. "Effects" lists the actions, then the actors that start.
 `;
 
 export function renderMermaidFile(chart: Chart): string {
@@ -50,7 +51,7 @@ function contentsOf(charts: readonly Chart[]): string {
   const rows = charts.map(
     (chart) => `| [${chart.name}](#${chart.name}) | ${chart.root.description} | ${sizeOf(chart)} |`,
   );
-  return ['| Chart | Job | Size |', '| --- | --- | --- |', ...rows, ''].join('\n');
+  return ['| Chart | Purpose | Size |', '| --- | --- | --- |', ...rows, ''].join('\n');
 }
 
 function sectionOf(chart: Chart): string {
@@ -69,12 +70,13 @@ function sizeOf(chart: Chart): string {
   return `${states.length} states, ${transitions.length} transitions.`;
 }
 
-const INTRODUCTION = `These pages are made from the statecharts that e2d runs: \`npm run visualize\` writes them, and
-\`npm test\` fails when they differ from the charts. Rules in brackets, such as (S11), are those of
+const INTRODUCTION = `These pages are generated from e2d's statecharts by
+\`npm run visualize\`, and \`npm test\` fails if
+they are out of date. IDs such as (S11) refer to the safety rules in
 [docs/safety.md](../docs/safety.md).
 
 \`node\` is the supervisor, and starts and stops all other charts. Each of those is \`inactive\` or
-\`active\`, and its picture shows the inside of \`active\`. The tables list every transition.
+\`active\`, and its diagram shows the states inside \`active\`. The tables list every transition.
 `;
 
 const LEGEND = `## Legend
@@ -82,8 +84,9 @@ const LEGEND = `## Legend
 ${Object.values(palettes)
   .map(({ colour, meaning }) => `- ${colour} box: ${meaning}`)
   .join('\n')}
-- red arrow: something failed; dashed amber arrow: after a time
-- dashed grey box: any state of the box around it, or a state outside the picture
-- yellow box: active, where a picture shows one moment
-- rest the pointer on a box or an arrow, in the SVG itself, to read what it means
+- red arrow: error; dashed amber arrow: timer
+- dashed grey box: any state of the enclosing box, or a state outside the diagram
+- yellow box: active state, in diagrams from \`e2d inspect\` and \`e2d replay\`
+
+Open an SVG file and hover over a box or an arrow to see its description.
 `;

@@ -26,17 +26,17 @@ export async function readPicture(name: string): Promise<string> {
  * build.
  */
 function picturesDirectory(): string {
-  let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, 'package.json')) && folder !== dirname(folder)) {
-    folder = dirname(folder);
+  let directory = dirname(fileURLToPath(import.meta.url));
+  while (!existsSync(join(directory, 'package.json')) && directory !== dirname(directory)) {
+    directory = dirname(directory);
   }
-  return join(folder, 'visualizations');
+  return join(directory, 'visualizations');
 }
 
 function noPicture(name: string, file: string, cause?: unknown): E2dError {
-  return new E2dError(`There is no picture "${name}" in this e2d: ${file} cannot be read.`, {
+  return new E2dError(`Cannot read the diagram "${name}" from ${file}.`, {
     code: 'E2D_NO_PICTURE',
-    remedy: 'Install e2d anew, or use --format mermaid, which needs no picture.',
+    remedy: 'Reinstall e2d, or use --format mermaid, which does not need this file.',
     cause,
   });
 }

@@ -33,7 +33,7 @@ function rowOf(chart: Chart, transition: ChartTransition): readonly string[] {
     code([shortId(chart, source)]),
     code([trigger]),
     guard === null ? '' : code([guard]),
-    targets.length === 0 ? 'stays' : reenter ? `${where} (enters anew)` : where,
+    targets.length === 0 ? 'stays' : reenter ? `${where} (re-enters)` : where,
     effectsOf(chart, transition),
     rules.join(', '),
     escapeCell(description ?? ''),

@@ -31,7 +31,7 @@ export async function localPart(
   const { dataDir = null } = settingsIn(header?.config);
   const evidence = await readEvidence({ stateDir, dataDir, extraArgs, sinceMs });
   if (status === null && evidence.segments.length === 0 && evidence.etcdLog.length === 0) {
-    const cause = evidence.warnings[0] ?? 'It has no logs, and no e2d answers there.';
+    const cause = evidence.warnings[0] ?? 'It has no logs, and no e2d is running there.';
     throw new E2dError(`Found nothing to collect in ${stateDir}. ${cause}`, {
       code: 'E2D_LOG_UNREADABLE',
       remedy: "Pass the node's --config, --data-dir or --state-dir, and run as its user or root.",

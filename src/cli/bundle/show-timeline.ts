@@ -3,7 +3,7 @@ import { harmless } from '../../errors/shown.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
 import { chunked } from '../replay/output.ts';
 import { type RunVerdict, replayTimeline } from '../replay/pass.ts';
-import { isTransition, stateLines } from '../replay/states.ts';
+import { isTransition, killedLine, stateLines } from '../replay/states.ts';
 import { verdictLines } from '../replay/verdict.ts';
 import type { Answering } from '../replay/views.ts';
 import { EtcdWarnings } from './etcd-warnings.ts';
@@ -28,6 +28,7 @@ export async function showTimeline(
   const visit = (instant: Instant, _: unknown, before: string | null) => {
     addWarningsUntil(instant.wallMs);
     if (isTransition(instant, before)) lines.add(stateLine(instant, before));
+    if (instant.isKilledAfter) lines.add(killedLine(instant, null));
   };
   try {
     const verdicts = await replayTimeline(timeline, { from, until, visit });
@@ -52,7 +53,7 @@ function summaryLines({ path, header, nodes }: OpenBundle): readonly string[] {
   return [
     harmless(`Bundle ${path}, collected ${header.createdAt} with --since ${since}.`),
     ...nodes.flatMap(nodeLines),
-    "Times are UTC by each node's own clock, so close entries of two nodes can be out of order.",
+    "Times are UTC by each node's own clock, so entries of different nodes can be out of order.",
     '',
   ];
 }

@@ -20,11 +20,11 @@ export async function takeSegments(
   budgetBytes: number,
 ): Promise<{ readonly segments: readonly BundleSegment[]; readonly warnings: readonly string[] }> {
   const segments: BundleSegment[] = [];
-  const warnings = names.length === 0 ? ['It has no event log.'] : [];
+  const warnings = names.length === 0 ? ['The node has no event log.'] : [];
   let size = 0;
   for (const [index, name] of names.entries()) {
     const leftOut = (why: string) =>
-      warnings.push(`Left out ${countOf(names.length - index, 'event log segment')}: ${why}`);
+      warnings.push(`Omitted ${countOf(names.length - index, 'event log segment')}: ${why}`);
     try {
       const raw = index < bundleLimits.segmentsPerNode ? await read(name) : null;
       size += raw?.length ?? 0;
@@ -40,7 +40,7 @@ export async function takeSegments(
         leftOut(error.message);
         break;
       }
-      warnings.push(`Left out ${name}: ${textOf(error)}`);
+      warnings.push(`Omitted ${name}: ${textOf(error)}`);
     }
   }
   return { segments, warnings };

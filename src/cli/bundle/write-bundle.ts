@@ -40,7 +40,9 @@ function encodeRecord(node: BundleNode): Uint8Array {
     source: node.source,
     headline: null,
     clockOffsetMs: node.clockOffsetMs,
-    warnings: ["Left out its status, configuration and etcd's log: they exceed the size limit."],
+    warnings: [
+      'Omitted the status, configuration and etcd log because they exceed the size limit.',
+    ],
     status: null,
     config: null,
     etcdLog: [],

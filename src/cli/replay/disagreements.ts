@@ -11,14 +11,13 @@ export function isFromObserveMode({ header }: Instant): boolean {
 
 /** Returns the error for a log that was not recorded in observe mode. */
 export function notObserveLogError({ run }: Instant): E2dError {
-  return new E2dError(`The log of ${run.label} is of an e2d that acted itself.`, {
+  return new E2dError(`The log of ${run.label} was not recorded in observe mode.`, {
     code: 'E2D_LOG_FOREIGN',
-    remedy:
-      'Give the logs of "e2d run --observe": they are in its --state-dir, in the folder events.',
+    remedy: 'Pass the logs of "e2d run --observe", which are in <state-dir>/events.',
   });
 }
 
-interface Looked {
+interface Totals {
   readonly alike: number;
   readonly firstMs: number;
   readonly lastMs: number;
@@ -27,15 +26,16 @@ interface Looked {
 /** Describes the disagreements day by day, and how often both managers agreed. */
 export function disagreementLines(
   all: readonly Disagreement[],
-  { alike, firstMs, lastMs }: Looked,
+  { alike, firstMs, lastMs }: Totals,
 ): readonly string[] {
   const days = [...new Set(all.map(({ atMs }) => dayOf(atMs)))];
   const on = (day: string) => all.filter(({ atMs }) => dayOf(atMs) === day);
   const over = `In ${formatDuration(Math.round((lastMs - firstMs) / 1_000) * 1_000)}`;
-  const same = alike === 0 ? '' : `, and ${timesOf(alike)} did the same within seconds`;
+  const same = alike === 0 ? '' : `, and took the same action within seconds ${timesOf(alike)}`;
   return [
     ...days.flatMap((day) => [`${day} (UTC)`, ...on(day).map(sentenceOf), '']),
-    `${over} the two ${all.length === 0 ? 'never differed' : `differed ${timesOf(all.length)}`}${same}.`,
+    `${over}, e2d and the other manager ` +
+      `${all.length === 0 ? 'never disagreed' : `disagreed ${timesOf(all.length)}`}${same}.`,
   ];
 }
 
@@ -59,12 +59,12 @@ function sentenceOf(one: Disagreement): string {
   switch (end.kind) {
     case 'late': {
       const later = formatDuration(Math.round((end.atMs - one.atMs) / 1_000) * 1_000);
-      return `${would} With the other manager it came to that at ${until}, ${later} later.`;
+      return `${would} The other manager did the same at ${until}, ${later} later.`;
     }
     case 'lapsed':
-      return `${would} The other manager did nothing until ${until}, when ${end.why}.`;
+      return `${would} The other manager had not done so by ${until}, when ${end.why}.`;
     case 'open':
-      return `${would} The other manager had done nothing by ${until}, where the log ends.`;
+      return `${would} The other manager had not done so by the end of the log at ${until}.`;
   }
 }
 

@@ -89,18 +89,19 @@ export function isReached(place: Place, { run, entry, wallMs }: Instant): boolea
 }
 
 function unknownRun(label: string | null, seq: number, labels: readonly string[]): E2dError {
-  const told =
+  const message =
     labels.length === 0
-      ? `There is no entry ${seq}: these logs hold none at all.`
+      ? `Cannot find entry ${seq}: these logs have no entries.`
       : label === null
-        ? `Entry ${seq} is in ${labels.length} runs: ${labels.join(', ')}.`
-        : `There is no run ${label} in these logs, only ${labels.join(', ')}.`;
-  return new E2dError(told, {
+        ? `Entry ${seq} is ambiguous, because the logs contain ${labels.length} runs: ` +
+          `${labels.join(', ')}.`
+        : `Cannot find the run ${label}. These logs contain ${labels.join(', ')}.`;
+  return new E2dError(message, {
     code: 'E2D_NO_SUCH_ENTRY',
     remedy:
       labels.length === 0
-        ? 'Give the logs of a node that has run.'
-        : `Write ${labels[0]}:${seq}, or a time.`,
+        ? 'Pass the logs of a node that has been started at least once.'
+        : `Name the run, as in ${labels[0]}:${seq}, or pass a time.`,
   });
 }
 
@@ -110,10 +111,10 @@ export function noSuchEntry(place: Place, last: Instant | null): E2dError {
     'seq' in place
       ? `no entry ${place.seq} of ${place.label}`
       : `no entry at ${new Date(place.wallMs).toISOString()}`;
-  const end = last === null ? '' : `; they end with entry ${last.entry.seq} of ${last.run.label}`;
+  const end = last === null ? '' : `. They end with entry ${last.entry.seq} of ${last.run.label}`;
   const when = last === null ? '' : ` at ${new Date(last.wallMs).toISOString()}`;
-  return new E2dError(`There is ${wanted} in these logs${end}${when}.`, {
+  return new E2dError(`These logs have ${wanted}${end}${when}.`, {
     code: 'E2D_NO_SUCH_ENTRY',
-    remedy: '"e2d replay --states FILE..." lists the entries at which the state changed.',
+    remedy: 'Run "e2d replay --states FILE..." to list the entries at which the state changed.',
   });
 }

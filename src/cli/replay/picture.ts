@@ -11,9 +11,9 @@ import { renderPicture, subjectNamed } from '../inspect/picture.ts';
 export function refuseSeveralNodes({ runs }: Timeline): void {
   const nodes = [...new Set(runs.map(({ node }) => node))];
   if (nodes.length < 2) return;
-  throw new E2dError(`A picture shows one node, and these logs are of ${nodes.join(', ')}.`, {
+  throw new E2dError(`A diagram shows one node, but these logs are from ${nodes.join(', ')}.`, {
     code: 'E2D_BAD_CONFIG',
-    remedy: 'Give the logs of one of them.',
+    remedy: 'Pass the logs of only one node.',
   });
 }
 
@@ -43,9 +43,9 @@ export async function writePicture(file: string, drawn: string): Promise<void> {
   try {
     await writeFileAtomically(file, drawn);
   } catch (error) {
-    throw new E2dError(`The picture cannot be written to ${file} (${textOf(error)}).`, {
+    throw new E2dError(`Cannot write the diagram to ${file}: ${textOf(error)}.`, {
       code: 'E2D_OUTPUT_FILE',
-      remedy: 'Name a file in a folder that this user can write to.',
+      remedy: 'Choose a directory that this user can write to.',
       cause: error,
     });
   }

@@ -42,14 +42,14 @@ export function readRequest(invocation: Invocation): ReplayRequest {
   const [view = { kind: 'check' } as const, ...others] = views;
   if (others.length > 0) {
     const names = views.map(({ kind }) => viewFlags[kind]).join(', ');
-    problems.push(`Only one of ${names} can be answered at a time.`);
+    problems.push(`These cannot be used together: ${names}.`);
   }
   const [from, until] = [momentOf('from', invocation), momentOf('until', invocation)];
   if (view.kind === 'why' && (from ?? until) !== undefined) {
-    problems.push('--why is a moment itself, and takes neither --from nor --until.');
+    problems.push('--why cannot be used with --from or --until.');
   }
   if (view.kind === 'what-if' && from !== undefined) {
-    problems.push('--what-if looks from the start on, and takes no --from.');
+    problems.push('--what-if always replays from the start, and cannot be used with --from.');
   }
   if (problems.length > 0) throw badConfig({ ...flags, problems }, helpOf(command));
   const asJson = lastText('format', invocation) === 'json';
@@ -61,7 +61,7 @@ const viewFlags = {
   states: '--states',
   disagreements: '--disagreements',
   why: '--why',
-  picture: 'a picture',
+  picture: 'a diagram (--svg or --format)',
   'what-if': '--what-if',
 } as const satisfies Record<View['kind'], string>;
 
@@ -74,7 +74,7 @@ function askedViews(invocation: Invocation, problems: string[]): readonly View[]
   const format = lastText('format', invocation);
   const isSvg = (svg !== undefined && svg !== 'false') || format === 'svg';
   if (isSvg && (format === 'mermaid' || format === 'json')) {
-    problems.push(`--svg cannot be --format ${format} too.`);
+    problems.push(`--svg cannot be used with --format ${format}.`);
   }
   const file = svg === undefined || svg === 'true' || svg === 'false' ? null : svg;
   const picture = isSvg ? 'svg' : format === 'mermaid' ? 'mermaid' : null;

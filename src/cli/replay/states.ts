@@ -46,8 +46,15 @@ export function stateLines(
   };
 }
 
+/** Marks the end of a run that was killed. A crash or a power loss looks the same in the log. */
+export function killedLine({ run, wallMs }: Instant, columns: number | null): string {
+  const time = new Date(wallMs).toISOString().slice(...layoutFor([run], columns).time);
+  return `${time} ${run.label} was KILLED: its log ends here without a stop`;
+}
+
 /** The JSON form of one transition. */
-export function stateRecord({ run, entry, wallMs }: Instant, before: string | null): object {
+export function stateRecord(instant: Instant, before: string | null): object {
+  const { run, entry, wallMs, isKilledAfter } = instant;
   return {
     time: new Date(wallMs).toISOString(),
     run: run.label,
@@ -56,11 +63,12 @@ export function stateRecord({ run, entry, wallMs }: Instant, before: string | nu
     event: entry.event.type,
     from: before,
     to: entry.state,
-    effects: entry.effects.map((effect) => ({ ...wordless(effect), reason: reasonOf(effect) })),
+    effects: entry.effects.map((effect) => ({ ...kindAndId(effect), reason: reasonOf(effect) })),
+    ...(isKilledAfter && { killedAfter: true }),
   };
 }
 
-function wordless({ kind, id }: Instant['entry']['effects'][number]) {
+function kindAndId({ kind, id }: Instant['entry']['effects'][number]) {
   return { kind, id };
 }
 

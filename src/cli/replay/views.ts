@@ -19,7 +19,7 @@ import { type PassOptions, type RunVerdict, replayTimeline } from './pass.ts';
 import { chartThatMoved, pictureAt, refuseSeveralNodes, writePicture } from './picture.ts';
 import type { ReplayProgress } from './progress.ts';
 import type { View } from './request.ts';
-import { isTransition, stateLines, stateRecord } from './states.ts';
+import { isTransition, killedLine, stateLines, stateRecord } from './states.ts';
 import { verdictLines, verdictRecord } from './verdict.ts';
 import { differenceRecord, renderDifference } from './what-if.ts';
 import { whyLines, whyRecord } from './why.ts';
@@ -40,20 +40,20 @@ export interface Answering {
  * Replays the logs and prints the requested view.
  * @throws E2dError if a requested item does not exist.
  */
-export async function answer(view: View, with_: Answering): Promise<readonly RunVerdict[]> {
+export async function answer(view: View, context: Answering): Promise<readonly RunVerdict[]> {
   switch (view.kind) {
     case 'check':
-      return check(with_);
+      return check(context);
     case 'states':
-      return states(with_);
+      return states(context);
     case 'disagreements':
-      return disagreements(with_);
+      return disagreements(context);
     case 'why':
-      return why({ ...with_, until: placeOf(view.moment, with_.timeline) });
+      return why({ ...context, until: placeOf(view.moment, context.timeline) });
     case 'picture':
-      return picture(view, with_);
+      return picture(view, context);
     case 'what-if':
-      return whatIf(view, with_);
+      return whatIf(view, context);
   }
 }
 
@@ -64,36 +64,37 @@ function passOf(
   return replayTimeline(timeline, { from, until, ...visiting, onProgress: progress.count });
 }
 
-async function check(with_: Answering): Promise<readonly RunVerdict[]> {
-  const { asJson, chartHash, out, progress } = with_;
-  const verdicts = await passOf(with_);
+async function check(context: Answering): Promise<readonly RunVerdict[]> {
+  const { asJson, chartHash, out, progress } = context;
+  const verdicts = await passOf(context);
   progress.end();
   if (asJson) {
     const ok = verdicts.every(({ divergence }) => divergence === null);
     out(json({ ok, runs: verdicts.map((verdict) => verdictRecord(verdict, chartHash)) }));
   } else {
-    const nothing = verdicts.length === 0 ? ['The logs hold no entry.'] : [];
+    const nothing = verdicts.length === 0 ? ['The logs have no entries.'] : [];
     out(text([...nothing, ...verdicts.flatMap((verdict) => verdictLines(verdict))]));
   }
   return verdicts;
 }
 
-async function states(with_: Answering): Promise<readonly RunVerdict[]> {
-  const { asJson, timeline, out } = with_;
+async function states(context: Answering): Promise<readonly RunVerdict[]> {
+  const { asJson, timeline, out } = context;
   const columns = process.stdout.isTTY === true ? process.stdout.columns : null;
   const line = stateLines(timeline.runs, columns);
   const lines = chunked(out);
   const visit = (instant: Instant, _: unknown, before: string | null) => {
-    if (!isTransition(instant, before)) return;
+    if (!isTransition(instant, before) && !instant.isKilledAfter) return;
     lines.add(asJson ? JSON.stringify(stateRecord(instant, before)) : line(instant, before));
+    if (instant.isKilledAfter && !asJson) lines.add(killedLine(instant, columns));
   };
-  const verdicts = await passOf(with_, { visit });
+  const verdicts = await passOf(context, { visit });
   lines.end();
   return verdicts;
 }
 
-async function disagreements(with_: Answering): Promise<readonly RunVerdict[]> {
-  const { asJson, out, progress } = with_;
+async function disagreements(context: Answering): Promise<readonly RunVerdict[]> {
+  const { asJson, out, progress } = context;
   const found = new Disagreements();
   const span = { firstMs: 0, lastMs: 0 };
   const visit = (instant: Instant, folded: Folded | null) => {
@@ -102,7 +103,7 @@ async function disagreements(with_: Answering): Promise<readonly RunVerdict[]> {
     span.firstMs ||= instant.wallMs;
     span.lastMs = instant.wallMs;
   };
-  const verdicts = await passOf(with_, { visit });
+  const verdicts = await passOf(context, { visit });
   progress.end();
   const all = found.end();
   if (asJson) out(json(all.map(disagreementRecord)));
@@ -110,8 +111,8 @@ async function disagreements(with_: Answering): Promise<readonly RunVerdict[]> {
   return verdicts;
 }
 
-async function why(with_: Answering): Promise<readonly RunVerdict[]> {
-  const { asJson, out, progress } = with_;
+async function why(context: Answering): Promise<readonly RunVerdict[]> {
+  const { asJson, out, progress } = context;
   const explainers = new Map<NamedRun, Explainer>();
   const stateSince = new Map<NamedRun, number>();
   const latest: { at: Visited | null } = { at: null };
@@ -122,7 +123,7 @@ async function why(with_: Answering): Promise<readonly RunVerdict[]> {
     if (before !== instant.entry.state) stateSince.set(instant.run, instant.entry.seq);
     latest.at = { instant, folded, before };
   };
-  const verdicts = await passOf(with_, { visit });
+  const verdicts = await passOf(context, { visit });
   progress.end();
   if (latest.at === null) return verdicts;
   const { instant, folded, before } = latest.at;
@@ -144,16 +145,16 @@ interface Visited {
 
 async function picture(
   { format, file, chart }: Extract<View, { kind: 'picture' }>,
-  with_: Answering,
+  context: Answering,
 ): Promise<readonly RunVerdict[]> {
-  const { timeline, out, progress } = with_;
+  const { timeline, out, progress } = context;
   refuseSeveralNodes(timeline);
   const latest: { at: Visited | null; previousState: string } = { at: null, previousState: '' };
   const visit = (instant: Instant, folded: Folded | null, before: string | null) => {
     if (before !== instant.entry.state) latest.previousState = before ?? '';
     latest.at = { instant, folded, before };
   };
-  const verdicts = await passOf(with_, { visit });
+  const verdicts = await passOf(context, { visit });
   progress.end();
   if (latest.at === null) return verdicts;
   const { instant, folded } = latest.at;
@@ -167,9 +168,9 @@ async function picture(
 
 async function whatIf(
   { change, texts }: Extract<View, { kind: 'what-if' }>,
-  with_: Answering,
+  context: Answering,
 ): Promise<readonly RunVerdict[]> {
-  const { asJson, out, progress } = with_;
+  const { asJson, out, progress } = context;
   const others = new Map<NamedRun, WhatIf>();
   const first: { found: Difference | null } = { found: null };
   const visit = (instant: Instant, folded: Folded | null) => {
@@ -179,14 +180,14 @@ async function whatIf(
     const difference = other.take(instant.header, folded);
     if (difference !== null) first.found = { instant, difference };
   };
-  const verdicts = await passOf(with_, { visit, isOver: () => first.found !== null });
+  const verdicts = await passOf(context, { visit, isOver: () => first.found !== null });
   progress.end();
   const entries = verdicts.reduce((sum, { same }) => sum + same, 0);
   const { found } = first;
   const record = found === null ? null : differenceRecord(found.instant, found.difference);
   if (asJson) out(json({ whatIf: texts, entries, difference: record }));
   else if (found !== null) out(text(renderDifference(found.instant, found.difference)));
-  else out(`Nothing would have differed in ${entries} entries, with ${texts.join(' and ')}.\n`);
+  else out(`With ${texts.join(' and ')}, no decision would have changed in ${entries} entries.\n`);
   return verdicts;
 }
 

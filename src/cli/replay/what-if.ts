@@ -75,8 +75,8 @@ export function readChanges(texts: readonly string[], problems: string[]): Chang
     if (known === undefined) {
       const names = Object.keys(settings);
       problems.push(
-        `--what-if "${key}" is no option that the chart's decisions depend on.${didYouMean(key, names)} ` +
-          `These are: ${names.join(', ')}.`,
+        `--what-if cannot change "${key}", because it is not an option that affects ` +
+          `decisions.${didYouMean(key, names)} Choose one of: ${names.join(', ')}.`,
       );
       return [];
     }
@@ -96,8 +96,8 @@ export function renderDifference(
   const { recorded, instead, because, seq } = difference;
   const atMs = wallMs + difference.atMs - entry.atMs;
   return [
-    `${run.label} would have done otherwise at entry ${seq}, ${new Date(atMs).toISOString()}.`,
-    because === null ? describeEvent(difference.event) : `There, ${because}.`,
+    `${run.label} would have acted differently at entry ${seq}, ${new Date(atMs).toISOString()}.`,
+    because === null ? describeEvent(difference.event) : `At that point, ${because}.`,
     '',
     ...sides('State', [recorded.state], [instead.state]),
     ...sides('Decision', decisionLines(recorded), decisionLines(instead)),
@@ -111,7 +111,7 @@ function sides(
   instead: readonly string[],
 ): readonly string[] {
   if (recorded.join('\n') === instead.join('\n')) {
-    return [`${title}, both`, ...recorded.map((line) => `  ${line}`)];
+    return [`${title}, unchanged`, ...recorded.map((line) => `  ${line}`)];
   }
   return [
     `${title}, as recorded`,
@@ -123,7 +123,7 @@ function sides(
 
 function decisionLines({ decision }: Outcome): readonly string[] {
   if (decision === null) return ['none yet'];
-  const path = decision.kind === 'act' ? ` by ${decision.path}` : '';
+  const path = decision.kind === 'act' ? ` via ${decision.path}` : '';
   return [`${decision.kind}${path} (${decision.rule}): ${decision.reason}`];
 }
 

@@ -89,12 +89,12 @@ function meaningLines({ before, after }: Explanation, states: States): readonly 
 
 function decisionLines({ decision, decidedAtSeq }: Explanation): readonly string[] {
   if (decision === null) return block('Decision', ['none yet']);
-  const path = decision.kind === 'act' ? ` by ${decision.path}` : '';
+  const path = decision.kind === 'act' ? ` via ${decision.path}` : '';
   const facts = Object.entries(decision.facts).map(([name, value]) => `${name} = ${value}`);
   return [
     ...block('Decision', [
-      `${decision.kind}${path}, as decided at entry ${decidedAtSeq}`,
-      ...(decision.kind === 'ask' ? [`what helps: ${decision.command}`] : []),
+      `${decision.kind}${path}, decided at entry ${decidedAtSeq}`,
+      ...(decision.kind === 'ask' ? [`what to do: ${decision.command}`] : []),
     ]),
     ...block('Reason', [decision.reason]),
     ...block('Facts', nonEmpty(facts)),

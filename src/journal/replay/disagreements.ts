@@ -44,7 +44,7 @@ export type Disagreement =
       readonly instead: string;
     };
 
-interface Standing extends Wish {
+interface PendingAction extends Wish {
   readonly atMs: number;
   readonly because: string;
   readonly node: string;
@@ -69,13 +69,13 @@ export class Disagreements {
   readonly #found: Disagreement[] = [];
   readonly #members = new MemberChanges();
   /** Pending actions, keyed by description so that repeats and other nodes' copies count once. */
-  readonly #standing = new Map<string, Standing>();
+  readonly #pending = new Map<string, PendingAction>();
   /** Maps each running effect to the description of its action. */
-  readonly #underWay = new Map<string, string>();
+  readonly #inProgress = new Map<string, string>();
   /** The nodes that have decided to wait, and since when. */
   readonly #waits = new Map<string, Wait>();
   /** The members that e2d would have removed and that were removed. */
-  readonly #removedAsWished = new Set<MemberId>();
+  readonly #removedAsIntended = new Set<MemberId>();
   #lastMs = 0;
   /** How often both managers did the same at about the same time. */
   alike = 0;
@@ -96,18 +96,18 @@ export class Disagreements {
       if (effect.kind !== 'start') continue;
       const wish = wishOf(effect.src, effect.input, { node, nameOf: this.#members.nameOf });
       if (wish === null) continue;
-      const because = reasonOf(effect)?.sentence ?? 'the log does not say why';
+      const because = reasonOf(effect)?.sentence ?? 'no reason was recorded';
       const isOfEtcd = ofEtcd.includes(effect.src);
-      this.#underWay.set(`${label} ${effect.id}`, wish.words);
-      if (this.#standing.has(wish.words)) continue;
-      this.#standing.set(wish.words, { ...wish, atMs: wallMs, because, node, isOfEtcd });
+      this.#inProgress.set(`${label} ${effect.id}`, wish.words);
+      if (this.#pending.has(wish.words)) continue;
+      this.#pending.set(wish.words, { ...wish, atMs: wallMs, because, node, isOfEtcd });
     }
     this.#noteWait(node, entry, { decision, wallMs });
   }
 
   /** Returns all disagreements, sorted by start time. */
   end(): readonly Disagreement[] {
-    for (const { words } of [...this.#standing.values()]) {
+    for (const { words } of [...this.#pending.values()]) {
       this.#close(words, { kind: 'open', atMs: this.#lastMs });
     }
     return this.#found.toSorted((a, b) => a.atMs - b.atMs);
@@ -116,15 +116,16 @@ export class Disagreements {
   /** Handles a finished effect: either its result has come about, or it was abandoned. */
   #finish(label: string, { event }: Entry, atMs: number): void {
     const [, outcome, id = ''] = /^xstate\.(done|error)\.actor\.(.+)$/.exec(event.type) ?? [];
-    const words = this.#underWay.get(`${label} ${id}`);
+    const words = this.#inProgress.get(`${label} ${id}`);
     if (words === undefined) return;
-    this.#underWay.delete(`${label} ${id}`);
+    this.#inProgress.delete(`${label} ${id}`);
     const result = Object(outcome === 'done' ? event['output'] : event['error']);
     const fault = outcome === 'error' ? result : result.fault;
     if (result.kind === 'refused' || (fault !== undefined && fault.code === 'unavailable')) {
-      this.#standing.delete(words);
+      this.#pending.delete(words);
     } else if (fault !== undefined) {
-      const why = fault.code === 'E2D_DATA_CHANGED' ? 'the data there had changed' : fault.message;
+      const why =
+        fault.code === 'E2D_DATA_CHANGED' ? 'the data directory had changed' : fault.message;
       this.#close(words, { kind: 'lapsed', why: String(why), atMs });
     } else if (typeof result.spared === 'string') {
       this.#close(words, { kind: 'lapsed', why: result.spared, atMs });
@@ -135,18 +136,18 @@ export class Disagreements {
 
   /** Handles an effect that the statechart cancelled before it finished. */
   #leave(effect: string, atMs: number): void {
-    const words = this.#underWay.get(effect);
-    this.#underWay.delete(effect);
+    const words = this.#inProgress.get(effect);
+    this.#inProgress.delete(effect);
     if (words === undefined) return;
-    this.#close(words, { kind: 'lapsed', why: 'there was no more reason to', atMs });
+    this.#close(words, { kind: 'lapsed', why: 'it was no longer needed', atMs });
   }
 
   #close(words: string, end: IntendedActionEnd & { readonly atMs: number }): void {
-    const wish = this.#standing.get(words);
+    const wish = this.#pending.get(words);
     if (wish === undefined) return;
-    this.#standing.delete(words);
+    this.#pending.delete(words);
     const { atMs, because, removes } = wish;
-    if (end.kind === 'late' && removes !== null) this.#removedAsWished.add(removes);
+    if (end.kind === 'late' && removes !== null) this.#removedAsIntended.add(removes);
     if (end.atMs - atMs > sameWithinMs) {
       this.#found.push({ kind: 'wish', atMs, words, because, end });
     } else if (end.kind === 'late') {
@@ -158,25 +159,30 @@ export class Disagreements {
   #prepared(node: string, { event }: Entry, atMs: number): void {
     const runs = (Object(event['output']).adoptedPid ?? null) !== null;
     if (!runs) return;
-    for (const wish of [...this.#standing.values()]) {
+    for (const wish of [...this.#pending.values()]) {
       if (wish.node === node && wish.isOfEtcd) this.#close(wish.words, { kind: 'late', atMs });
     }
-    this.#tellVainWait(node, atMs);
+    this.#recordNeedlessWait(node, atMs);
   }
 
   #judge({ kind, member, hadAnswered, unseenMs }: MemberChange, atMs: number): void {
     const name = this.#members.nameOf(member.id);
     if (kind === 'removed') {
-      const isWished = [...this.#standing.values()].some(({ removes }) => removes === member.id);
-      if (isWished || this.#removedAsWished.has(member.id)) return;
-      const how = hadAnswered ? 'which answered' : 'which did not answer';
+      const isIntended = [...this.#pending.values()].some(({ removes }) => removes === member.id);
+      if (isIntended || this.#removedAsIntended.has(member.id)) return;
+      const how = hadAnswered ? 'which was reachable' : 'which was unreachable';
       const words = `removed member ${name}, ${how}`;
-      this.#found.push({ kind: 'deed', atMs, words, instead: 'no e2d here had a reason to yet' });
+      this.#found.push({
+        kind: 'deed',
+        atMs,
+        words,
+        instead: 'e2d had no reason to remove it yet',
+      });
     } else if (!member.learner && (member.name === '' || unseenMs <= learnsForMs)) {
       // After a longer gap between checks, the member may have been a learner in between.
-      const words = `added member ${name} with a vote at once`;
+      const words = `added member ${name} directly as a voter`;
       const instead =
-        'e2d has a new member catch up as a learner before it counts for quorum (S13)';
+        'e2d would have added it as a learner and promoted it once it had caught up (S13)';
       this.#found.push({ kind: 'deed', atMs, words, instead });
     }
   }
@@ -195,20 +201,20 @@ export class Disagreements {
       const next = { sinceMs: wait?.sinceMs ?? wallMs, reason: decision.reason };
       this.#waits.set(node, wait !== undefined && isSeen ? { ...wait, seenMs: wallMs } : next);
     } else if (state.includes('etcd.up')) {
-      this.#tellVainWait(node, wallMs);
+      this.#recordNeedlessWait(node, wallMs);
     } else if (wait !== undefined && wait.endedMs === undefined) {
       this.#waits.set(node, { ...wait, endedMs: wallMs });
     }
   }
 
   /** Called once etcd runs. Records a disagreement if e2d was still waiting when it started. */
-  #tellVainWait(node: string, atMs: number): void {
+  #recordNeedlessWait(node: string, atMs: number): void {
     const wait = this.#waits.get(node);
     this.#waits.delete(node);
     if (wait === undefined || atMs - (wait.endedMs ?? atMs) > atOnceMs) return;
     const { sinceMs, reason, seenMs = atMs } = wait;
     if (seenMs - sinceMs <= sameWithinMs) return;
-    const instead = `e2d would have waited on: ${reason}`;
+    const instead = `e2d would have kept waiting: ${reason}`;
     this.#found.push({ kind: 'deed', atMs: seenMs, words: `started etcd on ${node}`, instead });
   }
 }

@@ -28,74 +28,87 @@ export function describeEvent(event: RecordedEvent): string {
     /^(?:xstate\.)?(done\.actor|error\.actor|timer)\.(.*)$/.exec(event.type) ?? [];
   switch (kind) {
     case 'done.actor':
-      return `The effect ${rest} came back${outcomeWords(event['output'])}.`;
+      return `The effect ${rest} finished${outcomeText(event['output'])}.`;
     case 'error.actor':
-      return `The effect ${rest} failed${faultWords(event['error'])}.`;
+      return `The effect ${rest} failed${errorText(event['error'])}.`;
     case 'timer':
-      return `The delay ${rest} ran out.`;
+      return `The timer ${rest} fired.`;
     default:
-      return `${event.type} came in.`;
+      return `Received the event ${event.type}.`;
   }
 }
 
 const sentences: Readonly<Record<string, (event: RecordedEvent) => string>> = {
   'xstate.init': () => 'e2d started.',
   'gossip.changed': ({ peers, undiscovered }) =>
-    [`Gossip shows ${peersWords(peers)}.`, ...listOf(undiscovered)].join(' '),
+    [`Gossip shows ${peersText(peers)}.`, ...listOf(undiscovered)].join(' '),
   'cluster.surveyed': ({ answer }) => {
     if (at(answer, 'kind') === 'answers') {
-      return `Cluster ${at(answer, 'clusterId')} of ${count(at(answer, 'members'))} members answers to the survey.`;
+      return (
+        `Found cluster ${at(answer, 'clusterId')} with ${count(at(answer, 'members'))} ` +
+        'members.'
+      );
     }
     return at(answer, 'kind') === 'several' || at(answer, 'candidate') !== undefined
-      ? 'The survey does not tell which cluster is ours.'
-      : 'No cluster answers to the survey.';
+      ? 'Could not determine which cluster this node belongs to.'
+      : 'Found no running cluster.';
   },
   'host.surveyed': ({ survey }) => {
     const data = at(survey, 'data');
     const problem = at(data, 'problem');
-    return `The data dir was looked at: ${at(data, 'kind')}${problem === undefined ? '' : ` (${problem})`}.`;
+    return (
+      'Checked the data directory: ' +
+      `${at(data, 'kind')}${problem === undefined ? '' : ` (${problem})`}.`
+    );
   },
   'etcd.probed': ({ probe }) => {
     const read = at(probe, 'linearizable');
     return read === 'ok'
-      ? 'Our own etcd was probed, and serves linearizable reads.'
-      : `Our own etcd was probed; its linearizable read failed${faultWords(read)}.`;
+      ? 'Probed the local etcd. It serves linearizable reads.'
+      : `Probed the local etcd. A linearizable read failed${errorText(read)}.`;
   },
   'members.observed': ({ observation }) => {
     const answering = Object.keys(Object(at(observation, 'statuses'))).length;
-    return `${answering} of ${count(at(observation, 'members'))} members answered to the sweep.`;
+    return (
+      `${answering} of ${count(at(observation, 'members'))} members responded to the ` +
+      'health check.'
+    );
   },
   'members.unlisted': ({ statuses, fault }) =>
-    `etcd gave no list of its members${faultWords(fault)}; ${Object.keys(Object(statuses)).length} of those of before answered.`,
-  'etcd.exited': ({ reason }) => `etcd ended: ${at(reason, 'sentence')}.`,
+    `Could not list the members${errorText(fault)}. Of the previously known members, ` +
+    `${Object.keys(Object(statuses)).length} responded.`,
+  'etcd.exited': ({ reason }) => `etcd exited: ${at(reason, 'sentence')}.`,
   'loop.delayed': ({ delayMs }) =>
-    `Our own event loop stood still for ${Math.round(Number(delayMs))} ms.`,
+    `e2d's event loop was blocked for ${Math.round(Number(delayMs))} ms.`,
   'operator.stop.requested': () => 'The operator asked e2d to stop.',
-  'operator.hurry.requested': () => 'The operator asked e2d to hurry.',
+  'operator.hurry.requested': () => 'The operator asked e2d to stop immediately.',
 };
 
-function peersWords(peers: unknown): string {
-  if (!Array.isArray(peers) || peers.length === 0) return 'no other node';
+function peersText(peers: unknown): string {
+  if (!Array.isArray(peers) || peers.length === 0) return 'no peers';
   return peers.map((peer) => `${at(peer, 'name')} ${at(peer, 'liveness')}`).join(', ');
 }
 
-function outcomeWords(output: unknown): string {
+function outcomeText(output: unknown): string {
   const kind = at(output, 'kind');
   switch (kind) {
     case 'refused':
-      return `, refused by ${at(at(output, 'refusal'), 'rule')}: ${at(at(output, 'refusal'), 'sentence')}`;
+      return (
+        ` and was refused by rule ${at(at(output, 'refusal'), 'rule')}: ` +
+        `${at(at(output, 'refusal'), 'sentence')}`
+      );
     case 'busy':
       return `: ${at(output, 'holder')} holds the lock`;
     case 'failed':
-      return `, failed${faultWords(at(output, 'fault'))}`;
+      return ` with an error${errorText(at(output, 'fault'))}`;
     case 'done':
-      return `: done, for member ${at(output, 'memberId')}`;
+      return ` successfully for member ${at(output, 'memberId')}`;
     default:
       return '';
   }
 }
 
-function faultWords(fault: unknown): string {
+function errorText(fault: unknown): string {
   const message = at(fault, 'message');
   return message === undefined ? '' : `: ${message}`;
 }

@@ -39,7 +39,8 @@ export class RemovalCap {
       const lately = this.#doneAtMs.filter((doneAtMs) => atMs - doneAtMs < hourMs);
       this.#doneAtMs = [...lately, atMs];
       if (lately.length < cap) return null;
-      const sentence = `${lately.length} members were removed within the hour, and ${cap} may be`;
+      const sentence =
+        `${lately.length} members were removed in the last hour, and the limit ` + `is ${cap}`;
       return {
         outcome: { kind: 'refused', refusal: { rule: 'S14', sentence } },
         because: `the removal of ${removed.id} would have been refused (S14): ${sentence}`,
@@ -49,7 +50,7 @@ export class RemovalCap {
     const { clusterId } = context.identity;
     return {
       outcome: { kind: 'done', clusterId: clusterId ?? '', members, memberId: '' },
-      because: `a cap of ${cap} removals an hour would not have held the removal back (S14)`,
+      because: `a limit of ${cap} removals per hour would have allowed the removal (S14)`,
     };
   }
 }

@@ -19,6 +19,8 @@ export interface Instant {
   readonly entry: Entry;
   /** Wall time by the clock of the machine that recorded it. */
   readonly wallMs: number;
+  /** Set on the last entry of a run whose log ends without a stop, if the node ran again later. */
+  readonly isKilledAfter?: true;
 }
 
 export interface Timeline {
@@ -32,6 +34,8 @@ export interface Timeline {
 
 /** How many entries are searched for the node's name. The second one usually has it. */
 const nameWithin = 20;
+
+const finalStates = ['stopped', 'failed'];
 
 /**
  * Merges runs into one timeline by wall time. Each run keeps its recorded order. The order across
@@ -60,9 +64,20 @@ async function* merged(cursors: readonly RunCursor[]): AsyncGenerator<Instant> {
     }
     const instant = earliest?.head;
     if (earliest === undefined || !instant) return;
-    yield { ...instant, run: earliest.named() };
-    await earliest.advance();
+    const run = earliest.named();
+    try {
+      await earliest.advance();
+    } catch (error) {
+      // The caller may stop at this entry, and then must not see damage that follows it.
+      yield { ...instant, run };
+      throw error;
+    }
     if (earliest.head === null) open.splice(open.indexOf(earliest), 1);
+    const isKilled =
+      earliest.head === null &&
+      !finalStates.includes(instant.entry.state) &&
+      open.some(({ node }) => node === run.node);
+    yield isKilled ? { ...instant, run, isKilledAfter: true } : { ...instant, run };
   }
 }
 

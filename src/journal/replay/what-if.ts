@@ -56,9 +56,9 @@ export class WhatIf {
 
   #begin(header: Header): void {
     const { settings, checkpoint } = header;
-    const goesOn = checkpoint !== null && checkpoint.seq === this.#seq;
+    const continues = checkpoint !== null && checkpoint.seq === this.#seq;
     this.#header = header;
-    if (goesOn || !isSettings(settings)) return;
+    if (continues || !isSettings(settings)) return;
     this.#settings = settings;
     this.#changed = this.#change(settings);
     this.#timers.clear();
@@ -76,7 +76,7 @@ export class WhatIf {
       const recorded = outcomeOf({ snapshot: before, effects: [] });
       const instead = outcomeOf(step);
       if (!areAlike(recorded, instead)) {
-        const because = `the delay ${id} would have run out by then`;
+        const because = `the timer ${id} would already have fired`;
         const { seq } = entry;
         return { seq, atMs: timer.dueMs, event: timer.event, because, recorded, instead };
       }
@@ -97,7 +97,7 @@ export class WhatIf {
     if (before !== null && timer !== null && this.#timers.has(timer)) {
       // This timer has a changed duration, so `#fireTimers` fires it instead.
       const stays = outcomeOf({ snapshot: before, effects: [] });
-      return differing(stays, `the delay ${timer} would have run out at another time`);
+      return differing(stays, `the timer ${timer} would have fired at a different time`);
     }
     const recordedCap = this.#settings?.policy.maxRemovalsPerHour ?? 0;
     const other = before === null ? null : this.#cap.judge(entry, before, recordedCap);

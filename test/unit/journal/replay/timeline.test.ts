@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { killedLine } from '../../../../src/cli/replay/states.ts';
 import type { Entry, Header } from '../../../../src/journal/entry.ts';
 import { type Instant, mergeRuns, type RunLog } from '../../../../src/journal/replay/timeline.ts';
 import { probe, RecordedRun, settledRun } from './recorded-run.ts';
@@ -42,6 +43,18 @@ test('runs of one node are numbered in the order in which they began', async () 
   expect(named.map(({ label }) => label)).toEqual(['b', 'a#1', 'a#2']);
   expect(named.map(({ node }) => node)).toEqual(['b', 'a', 'a']);
   expect(beginsAtMs).toBe(Date.parse('2026-01-02T10:00:00.000Z'));
+});
+
+test('a run is marked as killed if it ends without a stop and its node runs again', async () => {
+  const failed = new RecordedRun('a', {}, '2026-01-02T10:00:02.000Z').fails('prepare');
+  const named = failed.segments.map((one) => ({ ...one, header: { ...one.header, node: 'a' } }));
+  expect(failed.state).toBe('failed');
+  const runs = [begun('a', '0.000'), begun('b', '1.000'), { segments: named }, begun('a', '4.000')];
+  const killed = (await all(runs.map(logOf))).filter(({ isKilledAfter }) => isKilledAfter);
+  expect(killed.map((instant) => killedLine(instant, null))).toEqual([
+    expect.stringMatching(/^2026-01-02T10:00:00\.\d+Z a#1 was KILLED/),
+  ]);
+  expect(killed[0]?.entry.seq).toBe(4);
 });
 
 test('within a run the order is the recorded one, whatever the wall clock did', async () => {
