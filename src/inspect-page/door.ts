@@ -43,8 +43,9 @@ export class Door {
     this.#refuse(
       response,
       this.#isUsed
-        ? 'Another browser has opened this page. Run "e2d inspect --web" again for one of your own.'
-        : 'Open this page under the address that e2d has printed.',
+        ? 'This page is already open in another browser. Run "e2d inspect --web" again to get ' +
+            'a new URL.'
+        : 'Open the exact URL that e2d printed.',
     );
     return false;
   }

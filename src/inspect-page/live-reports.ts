@@ -39,10 +39,10 @@ export async function* followReports({
       trouble = '';
     } catch (problem) {
       if (signal.aborted) return;
-      const news = errorEventOf(problem);
+      const event = errorEventOf(problem);
       seen = null;
-      if (news.message !== trouble) yield news;
-      trouble = news.message;
+      if (event.message !== trouble) yield event;
+      trouble = event.message;
     }
     await sleep(pollMs, undefined, { signal }).catch(() => undefined);
   }

@@ -84,14 +84,14 @@ async function listen(server: Server, port: number): Promise<number> {
 function cannotListen(port: number, cause: unknown): E2dError {
   const isTaken = cause instanceof Error && 'code' in cause && cause.code === 'EADDRINUSE';
   return isTaken
-    ? new E2dError(`Port ${port} of ${host} is taken by another program.`, {
+    ? new E2dError(`Port ${port} on ${host} is already in use.`, {
         code: 'E2D_PORT_TAKEN',
-        remedy: 'Name a free one with --port, or leave --port out to be given one.',
+        remedy: 'Pass a free port with --port, or omit --port to pick one automatically.',
         cause,
       })
-    : new E2dError(`The page cannot be served at ${host}:${port}: ${textOf(cause)}.`, {
+    : new E2dError(`Cannot serve the page on ${host}:${port}: ${textOf(cause)}.`, {
         code: 'E2D_PAGE_SERVER',
-        remedy: 'Leave --port out to be given a port that can be used.',
+        remedy: 'Omit --port to pick a port automatically.',
         cause,
       });
 }
@@ -106,11 +106,11 @@ function isAllowed(
   names: readonly string[],
 ): boolean {
   if (!names.includes(request.headers.host?.toLowerCase() ?? '')) {
-    refuse(response, 403, 'Open this page under the address that e2d has printed.');
+    refuse(response, 403, 'Open the exact URL that e2d printed.');
     return false;
   }
   if (request.method !== 'GET') {
-    refuse(response, 405, 'This page is for looking only.', { Allow: 'GET' });
+    refuse(response, 405, 'This page is read-only.', { Allow: 'GET' });
     return false;
   }
   return true;
@@ -129,7 +129,7 @@ function answer(
   }
   const file = files.get(path);
   if (file === undefined) {
-    refuse(response, 404, 'There is nothing here.');
+    refuse(response, 404, 'Not found.');
   } else {
     response.writeHead(200, { ...headers, 'Content-Type': file.type });
     response.end(file.body);
@@ -157,9 +157,9 @@ async function stream(
   response.writeHead(200, { ...headers, 'Content-Type': 'text/event-stream; charset=utf-8' });
   response.write('retry: 1000\n\n');
   const signal = anySignal([gone.signal, ending]);
-  for await (const news of followReports({ ask, pollMs, signal })) {
+  for await (const event of followReports({ ask, pollMs, signal })) {
     if (signal.aborted) break;
-    const ready = response.write(`event: ${news.kind}\ndata: ${JSON.stringify(news)}\n\n`);
+    const ready = response.write(`event: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`);
     if (!ready) await once(response, 'drain', { signal }).catch(() => undefined);
   }
   response.end();

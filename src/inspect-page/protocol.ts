@@ -1,17 +1,40 @@
 // The data that the server sends to the page. The page imports this file too, so it must contain
 // only types and must not depend on Node.js or the DOM.
 
+import type { RestorableRange } from '../../machines/backup/planner/ranges.ts';
 import type { InspectReport } from '../../machines/inspect-report.ts';
+import type { CertificateReport } from '../../machines/status-report.ts';
+
+export type { RestorableRange };
 
 /** A node's report, plus the cluster summary that `e2d status` would print for it. */
 export interface PageReport extends InspectReport {
   readonly glance: {
     readonly health: 'well' | 'degraded' | 'down';
     readonly headline: string;
-    /** The verdict on the backup, then the details. */
-    readonly backups: readonly string[];
+    readonly backup: BackupSummary;
+    /** Null if unknown. */
+    readonly certificates: readonly CertificateReport[] | null;
   };
 }
+
+export interface BackupSummary {
+  readonly isConfigured: boolean;
+  readonly verdict: string;
+  readonly level: 'good' | 'wait' | 'bad';
+  readonly details: readonly string[];
+  /** Null if there is no backup store or no cluster to read the ranges for. */
+  readonly ranges: BackupRanges | null;
+}
+
+export type BackupRanges =
+  | { readonly kind: 'loading' }
+  | { readonly kind: 'failed'; readonly message: string }
+  | {
+      readonly kind: 'read';
+      readonly ranges: readonly RestorableRange[];
+      readonly readAtMs: number;
+    };
 
 /** An event of `/live`: a report that differs from the last one, or why there is no report. */
 export type LiveEvent = ReportEvent | TroubleEvent;

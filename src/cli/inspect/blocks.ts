@@ -25,7 +25,7 @@ export function blocksOf(report: InspectReport): readonly Block[] {
   const backup = report.snapshots && backupSentence(report);
   const blocks: readonly Block[] = [
     { title: 'Decision', texts: decisionTexts(report) },
-    { title: 'Waits for', texts: waitTexts(report) },
+    { title: 'Waiting', texts: waitTexts(report) },
     { title: 'Next', texts: report.waitingFor === null ? [report.next] : [] },
     { title: 'Backup', texts: backup === null ? [] : [backup] },
     { title: 'Snapshots', texts: snapshotSentences(report) },
@@ -38,10 +38,10 @@ function decisionTexts({ decision, waitingFor }: InspectReport): readonly Text[]
   if (decision === null) return ['none yet'];
   const { kind, rule, reason, facts } = decision;
   const cited = Object.entries(facts).map(([name, value]) => `${name} = ${value}`);
-  const isSaidBelow = waitingFor?.sentence === reason;
+  const isShownBelow = waitingFor?.sentence === reason;
   return [
-    isSaidBelow ? `${kind}, until what it waits for is there` : `${kind}: ${reason}`,
-    `by rule ${rule}: ${rules[rule]}`,
+    isShownBelow ? `${kind} (see "Waiting" below)` : `${kind}: ${reason}`,
+    `rule ${rule}: ${rules[rule]}`,
     ...(cited.length === 0 ? [] : [`facts: ${cited.join(', ')}`]),
   ];
 }
@@ -58,16 +58,16 @@ function waitTexts({ waitingFor }: InspectReport): readonly Text[] {
 
 /** The latest steps in which something happened. */
 function recentTexts({ recent, atMs }: InspectReport): readonly Text[] {
-  const shown = recent.filter(isNews).slice(-stepsShown);
+  const shown = recent.filter(isEventful).slice(-stepsShown);
   const ages = shown.map((step) => ageText(Math.max(0, atMs - step.lastAtMs)));
   const width = Math.max(0, ...ages.map((age) => age.length));
   return shown.map((step, index) => ({
-    head: `${(ages[index] ?? '').padStart(width)}  ${happened(step)}`,
+    head: `${(ages[index] ?? '').padStart(width)}  ${stepText(step)}`,
     tail: `  ${step.summary}`,
   }));
 }
 
-function isNews({ from, to, effects, decision }: InspectedStep): boolean {
+function isEventful({ from, to, effects, decision }: InspectedStep): boolean {
   return from !== to || decision !== null || effects.length > 0;
 }
 
@@ -75,21 +75,21 @@ function isNews({ from, to, effects, decision }: InspectedStep): boolean {
  * Describes a step briefly. Observers start whenever their state does, so they are named only if
  * nothing else happened.
  */
-function happened({ from, to, effects, decision }: InspectedStep): string {
+function stepText({ from, to, effects, decision }: InspectedStep): string {
   const entered = changedStates(from, to).entered.map(shortStateId);
   const asked = effects.flatMap(({ id, reason }) =>
     reason === null ? [] : [`${id} (${reason.rule})`],
   );
   const parts = [
-    ...(decision === null ? [] : [`decides to ${decision.kind} (${decision.rule})`]),
+    ...(decision === null ? [] : [`decision: ${decision.kind} (${decision.rule})`]),
     ...(entered.length === 0 ? [] : [`→ ${entered.join(', ')}`]),
-    ...(asked.length === 0 ? [] : [`begins ${asked.join(', ')}`]),
+    ...(asked.length === 0 ? [] : [`started ${asked.join(', ')}`]),
   ];
   if (parts.length > 0) return parts.join('; ');
-  return effects.length === 0 ? `→ ${to}` : `begins ${effects.map(({ id }) => id).join(', ')}`;
+  return effects.length === 0 ? `→ ${to}` : `started ${effects.map(({ id }) => id).join(', ')}`;
 }
 
 export function recordingText({ state, file, problem }: RecordingReport): string {
-  if (state === 'recording') return file === null ? 'being recorded' : `recorded in ${file}`;
-  return `not recorded${problem === null ? '' : `: ${problem}`}`;
+  if (state === 'recording') return file === null ? 'recording' : `recording to ${file}`;
+  return `not recording${problem === null ? '' : `: ${problem}`}`;
 }

@@ -3,7 +3,7 @@ import { anySignal } from '../../clock/deadline.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Subject } from '../../visualize/views.ts';
-import { askInspection } from '../client/ask-reports.ts';
+import { askInspection, askStatus } from '../client/ask-reports.ts';
 import { askedNode } from '../client/asked-node.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn, ownFlag, usageError } from '../own-flags.ts';
@@ -48,10 +48,19 @@ function chosenChart(invocation: Invocation): Subject | undefined {
 
 async function serve(invocation: Invocation, ask: AskInspection): Promise<number> {
   const { serveInspection } = await import('./web.ts');
+  const { node, timeoutMs } = await askedNode(invocation);
   const port = Number(ownFlag('port', invocation) ?? 0);
   const { stop, release } = listenForStop();
   const { terminal } = invocation;
-  return serveInspection({ ask, port, terminal, signal: stop.orderly }).finally(release);
+  return serveInspection({
+    ask,
+    askCertificates: async (signal) => (await askStatus(node, { timeoutMs, signal })).certificates,
+    readRanges: async (signal) =>
+      (await import('./backup-ranges.ts')).readRanges(invocation, signal),
+    port,
+    terminal,
+    signal: stop.orderly,
+  }).finally(release);
 }
 
 /**
@@ -88,13 +97,13 @@ async function rendered(format: string, report: InspectReport, only?: Subject): 
 
 function refuseWatching({ command, flags }: Invocation, format: string): void {
   if (format !== 'tree') {
-    const problem = `--watch draws the tree: it cannot be had with --format ${format}.`;
+    const problem = `--watch cannot be used with --format ${format}.`;
     throw badConfig({ ...flags, problems: [problem] }, helpOf(command));
   }
   if (process.stdout.isTTY === true && process.env['TERM'] !== 'dumb') return;
-  throw new E2dError('--watch draws on a terminal, and here is none.', {
+  throw new E2dError('--watch needs a terminal.', {
     code: 'E2D_NO_TERMINAL',
-    remedy: 'Run it in a terminal, or leave --watch out.',
+    remedy: 'Run it in a terminal, or omit --watch.',
   });
 }
 

@@ -39,7 +39,9 @@ function headLines(report: InspectReport, screen: Screen): readonly string[] {
     ...(etcd.pid === null ? [] : [`pid ${etcd.pid}`]),
     ...(etcd.memberId === null ? [] : [`member ${etcd.memberId}`]),
   ];
-  const first = `Node ${node.name || etcd.clientUrl}, ${path === null ? 'no path taken yet' : `path ${path}`}`;
+  const first =
+    `Node ${node.name || etcd.clientUrl}, ` +
+    `${path === null ? 'no startup path chosen yet' : `path ${path}`}`;
   const others = [
     [
       clusterInWords(report),
@@ -82,13 +84,13 @@ function footLines(report: InspectReport, screen: Screen): readonly string[] {
   const isOther = ownChartHash() !== report.chart.definitionHash;
   const warnings = [
     ...(isOther
-      ? ['the node runs another version of e2d, so its charts may differ from these']
+      ? ['the node runs a different version of e2d, so its statecharts may differ from these']
       : []),
     ...report.warnings,
   ];
   const isRecorded = report.recording.state === 'recording';
   return [
-    ...paragraph(screen, `This life is ${recordingText(report.recording)}.`, {
+    ...paragraph(screen, `Event log: ${recordingText(report.recording)}`, {
       hang: 2,
       style: isRecorded ? 'dim' : 'yellow',
     }),

@@ -94,8 +94,8 @@ function stateSpans(
     const state = known.find((one) => one.id === id);
     const name = nameInChart(id);
     // Truncate the start of a long name, because its end is the most specific part.
-    const room = Math.max(1, columns - ageColumns - 3);
-    const label = `● ${name.length > room ? `…${name.slice(-room)}` : name}`;
+    const width = Math.max(1, columns - ageColumns - 3);
+    const label = `● ${name.length > width ? `…${name.slice(-width)}` : name}`;
     const padding = Math.max(0, Math.min(stateColumns, columns - ageColumns) - label.length);
     return [
       [label, state === undefined ? 'bold' : styleOf[colourOf(state)]],

@@ -36,25 +36,25 @@ export async function watchNode(watch: Watch): Promise<void> {
   const live = new LiveScreen(output);
   let report = watch.first;
   let answeredAtMs = nowMs();
-  let trouble: string | null = null;
+  let message: string | null = null;
   let size = sizeOf(output);
   live.open();
   try {
     while (!signal.aborted) {
       if (sizeOf(output) !== size) live.clear();
       size = sizeOf(output);
-      const silent = trouble === null ? null : { trouble, forMs: nowMs() - answeredAtMs };
-      live.draw(frame(watch, report, silent).join('\n'));
+      const outage = message === null ? null : { message, forMs: nowMs() - answeredAtMs };
+      live.draw(frame(watch, report, outage).join('\n'));
       await sleep(redrawEveryMs, undefined, { signal }).catch(() => undefined);
       if (signal.aborted) break;
       try {
         report = await ask(signal);
         answeredAtMs = nowMs();
-        trouble = null;
+        message = null;
       } catch (error) {
         if (signal.aborted) break;
         if (!mayAnswerLater(error)) throw error;
-        trouble = error.message;
+        message = error.message;
       }
     }
   } finally {
@@ -62,8 +62,8 @@ export async function watchNode(watch: Watch): Promise<void> {
   }
 }
 
-interface Silence {
-  readonly trouble: string;
+interface Outage {
+  readonly message: string;
   readonly forMs: number;
 }
 
@@ -71,16 +71,16 @@ interface Silence {
 function frame(
   { render, output, colour }: Watch,
   report: InspectReport,
-  silence: Silence | null,
+  outage: Outage | null,
 ): readonly string[] {
   const screen = { columns: output.columns || usualSize.columns, colour };
   const rows = output.rows || usualSize.rows;
   const head =
-    silence === null
-      ? [line(screen, [['Live. Ctrl-C or q ends it.', 'dim']])]
+    outage === null
+      ? [line(screen, [['Live. Press q or Ctrl-C to quit.', 'dim']])]
       : paragraph(
           screen,
-          `No answer for ${ageText(silence.forMs)} (${silence.trouble}) This was the last one:`,
+          `No response for ${ageText(outage.forMs)} (${outage.message}) Last known state:`,
           { style: 'red' },
         );
   const lines = [...head, '', ...render(report, screen)];
@@ -88,7 +88,7 @@ function frame(
     return [...lines, ...Array.from({ length: rows - lines.length }, () => '')];
   }
   const hidden = lines.length - rows + 1;
-  const rest = line(screen, [[`… ${hidden} more lines: the terminal is too low`, 'dim']]);
+  const rest = line(screen, [[`… ${hidden} more lines: the terminal is too short`, 'dim']]);
   return [...lines.slice(0, rows - 1), rest];
 }
 

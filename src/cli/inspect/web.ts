@@ -2,10 +2,13 @@ import { once } from 'node:events';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { rules } from '../../../machines/rules.ts';
 import { publicNameOf, retiredNames, statesImpliedBy } from '../../../machines/state-names.ts';
-import type { AskReport, PageReport } from '../../inspect-page/live-reports.ts';
+import type { CertificateReport } from '../../../machines/status-report.ts';
+import { systemClock } from '../../clock/clock.ts';
+import type { AskReport } from '../../inspect-page/live-reports.ts';
 import { type PageFile, readPageFiles } from '../../inspect-page/page-files.ts';
 import { startPageServer } from '../../inspect-page/page-server.ts';
-import type { ChartDescription } from '../../inspect-page/protocol.ts';
+import type { BackupSummary, ChartDescription } from '../../inspect-page/protocol.ts';
+import { RangeCache, type ReadRanges } from '../../inspect-page/range-cache.ts';
 import { ownChartHash } from '../../node/chart-hash.ts';
 import { verdictOf } from '../../node/reports/health.ts';
 import { withDescendants } from '../../visualize/chart.ts';
@@ -24,6 +27,9 @@ export interface RecordedFile {
 
 export interface Inspection {
   readonly ask: (...options: Parameters<AskReport>) => Promise<InspectReport>;
+  /** The report of `ask` does not include the certificates. */
+  readonly askCertificates?: (signal: AbortSignal) => Promise<readonly CertificateReport[]>;
+  readonly readRanges?: ReadRanges;
   /** Files to show instead of a running node. */
   readonly recorded?: readonly RecordedFile[];
   /** 0 lets the system choose a free port. */
@@ -38,7 +44,7 @@ export interface Inspection {
  * `E2D_PORT_TAKEN` and `E2D_PAGE_SERVER`.
  */
 export async function serveInspection(inspection: Inspection): Promise<number> {
-  const { ask, recorded = [], port, terminal, signal } = inspection;
+  const { recorded = [], port, terminal, signal } = inspection;
   if (signal.aborted) return 0;
   const files = new Map([...(await readPageFiles()), ...(await chartFiles(recorded))]);
   for (const [index, { content }] of recorded.entries()) {
@@ -47,19 +53,50 @@ export async function serveInspection(inspection: Inspection): Promise<number> {
   const server = await startPageServer({
     files,
     port,
-    ask: async (options) => atAGlance(await ask(options)),
+    ask: pageReports(inspection),
   });
   terminal.out(`${server.entrance}\n`);
-  terminal.err('Open it in a browser on this machine: it works once. Ctrl-C ends it.\n');
+  terminal.err('Open this single-use URL in a browser on this machine. Press Ctrl-C to stop.\n');
   if (!signal.aborted) await once(signal, 'abort');
   await server.close();
   return 0;
 }
 
-function atAGlance(report: InspectReport): PageReport {
-  const verdict = backupSentence(report);
-  const backups = [...(verdict === null ? [] : [verdict]), ...snapshotSentences(report)];
-  return { ...report, glance: { health: verdictOf(report), headline: headline(report), backups } };
+const certificatesEveryMs = 10_000;
+
+/** Returns a function that gets the node's report and adds the summary for the top of the page. */
+function pageReports({ ask, askCertificates, readRanges, signal }: Inspection): AskReport {
+  const cache = readRanges === undefined ? null : new RangeCache(readRanges, signal);
+  let certificates: readonly CertificateReport[] | null = null;
+  let dueMs = 0;
+  return async (options) => {
+    const report = await ask(options);
+    if (askCertificates !== undefined && systemClock.nowMs() >= dueMs) {
+      certificates = await askCertificates(options.signal);
+      dueMs = systemClock.nowMs() + certificatesEveryMs;
+    }
+    const backup = backupSummary(report, cache);
+    const verdict = { health: verdictOf(report), headline: headline(report) };
+    return { ...report, glance: { ...verdict, backup, certificates } };
+  };
+}
+
+function backupSummary(report: InspectReport, cache: RangeCache | null): BackupSummary {
+  return {
+    isConfigured: report.snapshots !== null,
+    verdict: backupSentence(report) ?? 'unknown, because this version of e2d does not report it',
+    level: backupLevel(report),
+    details: snapshotSentences(report),
+    ranges: cache?.get(report, systemClock.wallTime().getTime()) ?? null,
+  };
+}
+
+function backupLevel({ snapshots }: InspectReport): BackupSummary['level'] {
+  if (!snapshots?.health || snapshots.health.behindMs === null) return 'wait';
+  const { behindMs, limitMs, restorableRevision } = snapshots.health;
+  if (behindMs > limitMs) return 'bad';
+  const isFailing = snapshots.failures > 0 || snapshots.proof?.outcome === 'failed';
+  return isFailing || restorableRevision === null ? 'wait' : 'good';
 }
 
 /** Returns the description of the charts, and their pictures. */

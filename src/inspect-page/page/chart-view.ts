@@ -105,7 +105,7 @@ export class ChartView {
     const svg = document.importNode(parsed, true);
     if (!(svg instanceof SVGSVGElement)) throw new Error(`${file} is not an SVG image.`);
     const caption = element('figcaption', element('strong', name), ` ${description}`);
-    const scroller = element('section.scroller', { 'aria-label': `Picture of ${name}` });
+    const scroller = element('section.scroller', { 'aria-label': `Diagram of ${name}` });
     scroller.append(svg);
     return {
       name,
@@ -129,7 +129,7 @@ export class ChartView {
 
   #offerPictures(): void {
     byId('picture').replaceChildren(
-      element('option', { value: following }, 'Follow what is active'),
+      element('option', { value: following }, 'Active charts'),
       ...this.#pictures.map(({ name }, index) => element('option', { value: index }, name)),
     );
   }

@@ -20,6 +20,11 @@ export function element(tag: string, ...parts: readonly (Content | Attributes)[]
   return created;
 }
 
+/** Returns a label and its value, for a `dl`. */
+export function pair(name: string, value: Content): Content {
+  return [element('dt', name), element('dd', value)];
+}
+
 function isAttributes(part: Content | Attributes): part is Attributes {
   if (typeof part !== 'object' || part === null) return false;
   return !(part instanceof Node) && !Array.isArray(part);

@@ -69,7 +69,10 @@ class Page {
       this.#showError(message, remedy);
     });
     source.addEventListener('error', () =>
-      this.#showError('"e2d inspect --web" has ended.', 'Start it again: this page then goes on.'),
+      this.#showError(
+        '"e2d inspect --web" has stopped.',
+        'Run it again, and open the URL that it prints.',
+      ),
     );
   }
 
@@ -81,7 +84,9 @@ class Page {
     if (this.#error !== null) removeProblem(this.#error);
     this.#error = null;
     if (isFirst && report.chart.definitionHash !== this.#hash) {
-      showProblem('The node runs another version of e2d: its chart may differ from the picture.');
+      showProblem(
+        'The node runs a different version of e2d, so the diagrams may not match its states.',
+      );
     }
     if (this.#logs !== null) return;
     this.#render();
@@ -173,21 +178,21 @@ class Page {
       this.#logs !== null
         ? ['log', 'Recorded log']
         : this.#index !== null
-          ? ['past', 'Looking back']
+          ? ['past', 'Past step']
           : this.#error !== null
-            ? ['silent', 'No answer']
+            ? ['silent', 'Unreachable']
             : this.#report === null
               ? ['connecting', 'Connecting']
               : ['live', 'Live'];
     byId('source').dataset['kind'] = kind;
     byId('source').textContent = text;
     byId('now-title').textContent =
-      kind === 'live' ? 'Now' : kind === 'silent' ? 'Last heard of' : 'Then';
+      kind === 'live' ? 'Now' : kind === 'silent' ? 'Last known state' : 'At this step';
     byId('to-live', HTMLButtonElement).disabled = this.#logs === null && this.#index === null;
     const nodes = this.#logs?.nodes ?? [];
     byId('node-field').hidden = nodes.length < 2;
     fill('node', nodes, () => [
-      element('option', { value: everyNode }, 'whichever acts'),
+      element('option', { value: everyNode }, 'All nodes'),
       ...nodes.map((node) => element('option', { value: node }, node)),
     ]);
   }
@@ -204,10 +209,10 @@ class Page {
     const step = this.#visibleStep(value);
     const text =
       step === undefined
-        ? 'No step is known yet'
+        ? 'No steps yet'
         : `${timeOfDay(step.wallMs)} · ${step.node} · ${eventName(step.event)} · step ${value + 1} of ${last + 1} · ${dayOf(step.wallMs)}`;
     byId('line-label').textContent = text;
-    line.setAttribute('aria-label', 'Time line');
+    line.setAttribute('aria-label', 'Timeline');
     line.setAttribute(
       'aria-valuetext',
       step === undefined ? text : `${text}. ${this.#statesIn(step)}`,
@@ -286,7 +291,8 @@ class Page {
         const recordedHash = log.header.charts?.node;
         if (recordedHash !== undefined && recordedHash !== this.#hash) {
           showProblem(
-            `${file.name} was recorded by e2d ${log.header.e2d}, whose chart may differ from the picture.`,
+            `${file.name} was recorded by e2d ${log.header.e2d}, so the diagrams may not match ` +
+              'its states.',
           );
         }
       } catch (problem) {

@@ -1,10 +1,13 @@
-// The text part of the page: the node's state, its decision, and the cluster tables.
+// The text part of the page: the cluster's status, the backups, and the node's state.
 
 import type { ChartDescription, StateDescription } from '../protocol.ts';
-import { byId, type Content, element, fill } from './elements.ts';
+import { backupVerdict, rangeTable, rangeTimeline } from './backups.ts';
+import { byId, type Content, element, fill, pair } from './elements.ts';
 import { leavesOf, parentOf, shortId, supervisor } from './state-path.ts';
+import { labelledLines, verdictLines, warningLines } from './status-lines.ts';
+import { membersTable, peersTable } from './tables.ts';
 import type { View } from './view.ts';
-import { bytes, duration, splitCamelCase, timeOfDay } from './words.ts';
+import { capitalized, duration, splitCamelCase, timeOfDay } from './words.ts';
 
 export class Panel {
   readonly #states = new Map<string, StateDescription>();
@@ -24,30 +27,43 @@ export class Panel {
   }
 
   show(view: View): void {
-    byId('glance').dataset['health'] = view.glance?.health ?? 'unknown';
-    fill('glance', [view.glance, view.next], () => glanceAt(view));
-    fill(
-      'summary',
-      [leavesOf(view.ids), view.path, view.next, view.warnings, view.errors, view.leader],
-      () => this.#summary(view),
-    );
+    this.#showStatus(view);
+    this.#showBackups(view.glance);
+    fill('summary', [leavesOf(view.ids), view.path, view.errors], () => this.#summary(view));
     fill('tree', [view.ids, view.since], () => this.#tree(view));
     fill('decision', view.decision, () => this.#decision(view.decision));
-    fill('waiting', view.waiting === undefined ? 'not known' : [view.waiting], () =>
-      this.#waiting(view.waiting),
-    );
     fill('timers', view.timers, () => this.#timers(view.timers));
     fill('actors', view.actors, () => this.#actors(view.actors));
-    fill('as-of', view.asOf, () =>
-      view.asOf === null ? '' : `As told at ${timeOfDay(view.asOf)}.`,
-    );
-    fill('members', view.members, () => membersTable(view.members));
-    fill('members-at', view.membersAt, () =>
-      view.membersAt ? `As the members were at ${timeOfDay(view.membersAt)}.` : '',
-    );
     fill('peers', view.peers, () => peersTable(view.peers));
     for (const target of document.querySelectorAll('.table, #now')) updateTabStop(target);
     this.tick(view.atMs);
+  }
+
+  #showStatus(view: View): void {
+    const { glance, waiting, asOf, members, membersAt } = view;
+    byId('glance').dataset['health'] = glance?.health ?? 'unknown';
+    fill('glance', [glance?.headline, glance?.reportedAt], () => verdictLines(view));
+    fill('as-of', asOf, () => (asOf === null ? '' : `Reported at ${timeOfDay(asOf)}.`));
+    fill('members', members, () => membersTable(members));
+    fill('members-at', membersAt, () =>
+      membersAt ? `Last checked at ${timeOfDay(membersAt)}.` : '',
+    );
+    fill('lines', [glance, view.leader, view.next, !waiting], () => labelledLines(view));
+    fill('warnings', view.warnings, () => warningLines(view));
+    byId('waiting-part').hidden = !waiting;
+    fill('waiting', [waiting], () => this.#waiting(waiting));
+  }
+
+  #showBackups(glance: View['glance']): void {
+    byId('backups').hidden = !glance?.backup.isConfigured;
+    if (!glance) return;
+    const { backup } = glance;
+    fill('backup-verdict', [backup.verdict, backup.level], () => backupVerdict(backup));
+    fill('ranges', backup.ranges, () => rangeTimeline(backup.ranges));
+    fill('range-table', backup.ranges, () => rangeTable(backup.ranges));
+    fill('backup-details', backup.details, () =>
+      backup.details.map((text) => element('li', capitalized(text))),
+    );
   }
 
   /** Updates the ages and the time left on timers. */
@@ -68,11 +84,11 @@ export class Panel {
       const description = this.#states.get(id)?.description ?? '';
       return `${splitCamelCase(shortId(id)).replaceAll('.', ', ')}. ${description}`;
     });
-    const why = decision === null ? '' : ` Decided by ${decision.rule}: ${decision.reason}`;
+    const why = decision === null ? '' : ` Rule ${decision.rule}: ${decision.reason}`;
     return `${node} is now: ${states.join(' ')}${why}`;
   }
 
-  #summary({ ids, path, next, warnings, errors, leader }: View): Content {
+  #summary({ ids, path, errors }: View): Content {
     // A path's own chart is more specific than the supervisor. A member has too many states to
     // list.
     const leaves = leavesOf(ids);
@@ -82,9 +98,6 @@ export class Panel {
       element(
         'dl.facts',
         path === undefined ? null : pair('Path', path ?? 'none yet'),
-        leader === null ? null : pair('Leader', leader),
-        next ? pair('Next', next) : null,
-        warnings.map((warning) => pair('Warning', warning)),
         errors.map(([chart, message]) => pair(`Last error of ${chart}`, message)),
       ),
     ];
@@ -111,7 +124,7 @@ export class Panel {
   }
 
   #decision(decision: View['decision']): Content {
-    if (decision === null) return element('p.quiet', 'None is known.');
+    if (decision === null) return element('p.quiet', 'No decision is known.');
     const facts = Object.entries(decision.facts ?? {});
     return [
       element(
@@ -121,7 +134,10 @@ export class Panel {
       ),
       element('p.quiet', element('small', this.#rules[decision.rule] ?? '')),
       decision.kind === null
-        ? element('p.quiet', element('small', 'From the log: why the latest effect was begun.'))
+        ? element(
+            'p.quiet',
+            element('small', 'Inferred from the reason for the latest effect in the log.'),
+          )
         : null,
       facts.length === 0
         ? null
@@ -133,20 +149,20 @@ export class Panel {
   }
 
   #waiting(waiting: View['waiting']): Content {
-    if (waiting === undefined) return element('p.quiet', 'Not recorded for this step.');
-    if (waiting === null) return element('p.quiet', 'Nothing: it goes on by itself.');
-    const { rule, sentence, command } = waiting;
+    if (!waiting) return null;
+    const { rule, sentence, command, remedies = [] } = waiting;
+    const advice = remedies.map(({ text }) => text).join(' ');
     return [
       element('p', rule === null ? null : element('span.rule', rule), sentence),
       command === null
-        ? element('p.quiet', 'Time or another node must help.')
+        ? element('p.quiet', `This should resolve automatically. ${advice}`)
         : element('div.command', element('code', command), copyButton(command)),
     ];
   }
 
   #timers(timers: View['timers']): Content {
     if (timers === null) return element('p.quiet', 'Not recorded for this step.');
-    if (timers.length === 0) return element('p.quiet', 'None runs.');
+    if (timers.length === 0) return element('p.quiet', 'None.');
     return element(
       'ul.plain',
       [...timers]
@@ -163,7 +179,7 @@ export class Panel {
 
   #actors(actors: View['actors']): Content {
     if (actors === null) return element('p.quiet', 'Not recorded for this step.');
-    if (actors.length === 0) return element('p.quiet', 'None runs.');
+    if (actors.length === 0) return element('p.quiet', 'None.');
     return element(
       'ul.plain',
       actors.map(({ id, src, reason, sinceMs }) =>
@@ -184,24 +200,6 @@ export class Panel {
   }
 }
 
-/** Shows the cluster's health, the next action, whether a node may stop, and the backups. */
-function glanceAt({ glance, next }: View): Content {
-  if (!glance) return element('p.quiet', 'How the cluster stood then is not known.');
-  const { headline, backups, mayStop, reportedAt } = glance;
-  return [
-    element('p.headline', headline),
-    reportedAt === undefined
-      ? null
-      : element('p.quiet', `As told at ${timeOfDay(reportedAt)}: this node does not answer now.`),
-    element(
-      'dl.facts',
-      next ? pair('Next', next) : null,
-      pair('May one more stop?', `${mayStop.safe ? 'Yes' : 'No'}: ${mayStop.reason}`),
-      pair('Backups', backups.length === 0 ? 'None are taken.' : backups.join('; ')),
-    ),
-  ];
-}
-
 /** Makes an element focusable while it overflows, so that the keyboard can scroll it. */
 function updateTabStop(target: Element): void {
   const isCut =
@@ -210,12 +208,8 @@ function updateTabStop(target: Element): void {
   else target.removeAttribute('tabindex');
 }
 
-function pair(name: string, value: string): Content {
-  return [element('dt', name), element('dd', value)];
-}
-
 function formatFact(value: string | number | boolean | null): string {
-  return value === null ? 'not known' : String(value);
+  return value === null ? 'unknown' : String(value);
 }
 
 function copyButton(text: string): HTMLElement {
@@ -227,7 +221,7 @@ function copyButton(text: string): HTMLElement {
     } catch {
       const command = button.previousElementSibling;
       if (command !== null) getSelection()?.selectAllChildren(command);
-      button.textContent = 'Marked';
+      button.textContent = 'Selected';
     }
     setTimeout(() => {
       button.textContent = 'Copy';
@@ -235,97 +229,4 @@ function copyButton(text: string): HTMLElement {
   };
   button.addEventListener('click', () => void copy());
   return button;
-}
-
-type Column = readonly [title: string, className?: string];
-
-function table(heads: readonly Column[], rows: Content): HTMLElement {
-  return element(
-    'table',
-    element(
-      'thead',
-      element(
-        'tr',
-        heads.map(([name, kind]) => element(cell('th', kind), { scope: 'col' }, name)),
-      ),
-    ),
-    element('tbody', rows),
-  );
-}
-
-function cell(tag: string, kind: string | undefined): string {
-  return kind === undefined ? tag : `${tag}.${kind}`;
-}
-
-const memberHeads: readonly Column[] = [
-  ['Member'],
-  ['Role'],
-  ['Health'],
-  ['Behind', 'number'],
-  ['Revision', 'number'],
-  ['Size', 'number'],
-  ['Peer URL'],
-  ['Id'],
-];
-
-function membersTable(members: View['members']): HTMLElement {
-  if (members === null || members.length === 0) {
-    return element('p.quiet', 'The member list is not known.');
-  }
-  return table(
-    memberHeads,
-    members.map((member) =>
-      element(
-        'tr',
-        element('th', { scope: 'row' }, member.name || '(not started yet)'),
-        element('td', member.leader ? 'leader' : member.learner ? 'learner' : 'voter'),
-        element(cell('td', healthClass(member.health)), member.health),
-        element('td.number', member.lagEntries ?? '–'),
-        element('td.number', member.revision ?? '–'),
-        element('td.number', member.dbSizeBytes === null ? '–' : bytes(member.dbSizeBytes)),
-        element('td.mono', member.peerUrl),
-        element('td.mono', member.id),
-      ),
-    ),
-  );
-}
-
-const peerHeads: readonly Column[] = [
-  ['Node'],
-  ['Liveness'],
-  ['Status'],
-  ['Data'],
-  ['Peer URL'],
-  ['Cluster'],
-];
-
-function peersTable(peers: View['peers']): HTMLElement {
-  if (peers === null) return element('p.quiet', 'Not known.');
-  if (peers.length === 0) return element('p.quiet', 'No other node is known.');
-  return table(
-    peerHeads,
-    peers.map((peer) =>
-      element(
-        'tr',
-        element('th', { scope: 'row' }, peer.name),
-        element(cell('td', healthClass(peer.liveness)), peer.liveness),
-        element('td', peer.liveness === 'alive' ? peer.status : `was ${peer.status}`),
-        element('td', peer.data),
-        element('td.mono', peer.peerUrl),
-        element('td.mono', peer.clusterId ?? '–'),
-      ),
-    ),
-  );
-}
-
-function healthClass(word: string): string | undefined {
-  const classes: Readonly<Record<string, string>> = {
-    healthy: 'is-good',
-    alive: 'is-good',
-    leaderless: 'is-bad',
-    unhealthy: 'is-bad',
-    failed: 'is-bad',
-    suspect: 'is-wait',
-  };
-  return classes[word];
 }

@@ -77,7 +77,7 @@ const maxLogBytes = 400 * 1024 * 1024;
 export async function readText(file: File): Promise<string> {
   if (file.size === 0) throw new BadLog(`${file.name} is empty.`);
   if (file.size > maxLogBytes) {
-    throw new BadLog(`${file.name} is too long to be shown here: give a segment of it.`);
+    throw new BadLog(`${file.name} is too large for this page. Open a single segment instead.`);
   }
   const start = new Uint8Array(await file.slice(0, 2).arrayBuffer());
   const isGzipped = start[0] === 0x1f && start[1] === 0x8b;
@@ -86,7 +86,7 @@ export async function readText(file: File): Promise<string> {
     const unpacked = file.stream().pipeThrough(new DecompressionStream('gzip'));
     return await new Response(unpacked).text();
   } catch {
-    throw new BadLog(`${file.name} is cut off or damaged: it cannot be unpacked.`);
+    throw new BadLog(`Cannot decompress ${file.name}: it is truncated or damaged.`);
   }
 }
 
@@ -105,12 +105,12 @@ export function readLog(name: string, text: string): Log {
     const entry = parse(line);
     if (isEntry(entry)) reader.take(entry);
     else if (isRepeat(entry)) reader.takeRepeat(entry);
-    else if (number === lines.length - 1) note = `The last line of ${name} is cut off: left out.`;
-    else
-      throw new BadLog(`${name} is damaged: line ${number + 1} is not an entry of an event log.`);
+    else if (number === lines.length - 1)
+      note = `The last line of ${name} is truncated and was skipped.`;
+    else throw new BadLog(`${name} is damaged: line ${number + 1} is not an event log entry.`);
   }
   if (reader.steps.length === 0) {
-    note ??= `${name} holds no step yet.`;
+    note ??= `${name} has no entries yet.`;
   }
   return { header, steps: reader.steps, note };
 }
@@ -119,17 +119,18 @@ function readHeader(name: string, line: string): LogHeader {
   const header = parse(line);
   if (!isObject(header) || header['format'] !== formatName) {
     throw new BadLog(
-      `${name} is not an event log of e2d: its first line is no header with "format": "${formatName}".`,
+      `${name} is not an e2d event log: its first line does not contain "format": "${formatName}".`,
     );
   }
   if (!knownVersions.includes(header['version'])) {
     throw new BadLog(
-      `${name} has format version ${JSON.stringify(header['version'])}, and this page knows versions ` +
-        `${knownVersions.join(' and ')}: use the e2d that recorded it, or a newer one.`,
+      `${name} has format version ${JSON.stringify(header['version'])}, but this page reads ` +
+        `only versions ${knownVersions.join(' and ')}. Use the e2d that recorded it, or a newer ` +
+        'one.',
     );
   }
   if (!hasStartTime(header)) {
-    throw new BadLog(`${name} is damaged: its header does not say when it was begun.`);
+    throw new BadLog(`${name} is damaged: its header has no start time.`);
   }
   return header;
 }
@@ -291,7 +292,7 @@ function summarizeField(key: string, value: unknown): string | null {
   if (key === 'observation' && isObject(value)) {
     const { members, statuses } = value;
     const memberCount = Array.isArray(members) ? members.length : 0;
-    return `${memberCount} members, ${Object.keys(statuses ?? {}).length} answer`;
+    return `${memberCount} members, ${Object.keys(statuses ?? {}).length} reachable`;
   }
   if (isObject(value)) {
     const text = value['sentence'] ?? value['message'] ?? value['kind'];

@@ -13,6 +13,8 @@ export interface Step extends Omit<InspectedStep, 'lastSeq' | 'lastAtMs' | 'time
   readonly wallMs: number;
   /** How often the step occurred. It grows when the same event repeats without any effect. */
   times: number;
+  /** Set on the last step of a run whose log ends without a stop, if the node ran again later. */
+  isKilledAfter?: boolean;
   /** The last live report in which this was the newest step. */
   report?: PageReport;
 }

@@ -18,6 +18,7 @@ export class StepsList {
 
   /** @param selected the index of the selected step, or null for the newest */
   show(steps: readonly Step[], selected: number | null, severalNodes: boolean): void {
+    this.#showKills(steps);
     const last = Math.min(
       steps.length - 1,
       Math.max((selected ?? steps.length) + maxAhead, maxListed - 1),
@@ -45,6 +46,18 @@ export class StepsList {
       byId('steps').querySelector<HTMLElement>(`[data-nth="${focused}"]`)?.focus();
   }
 
+  /** Links to every kill, because the list shows only a few steps at a time. */
+  #showKills(steps: readonly Step[]): void {
+    const kills = steps.flatMap(({ isKilledAfter, node, wallMs }, nth) =>
+      isKilledAfter ? [{ nth, text: `e2d on ${node} was killed after ${timeOfDay(wallMs)}` }] : [],
+    );
+    fill('kills', kills, () =>
+      kills.map(({ nth, text }) =>
+        element('li', element('button', { type: 'button', onclick: () => this.#goTo(nth) }, text)),
+      ),
+    );
+  }
+
   #item(
     nth: number,
     step: Step,
@@ -69,6 +82,9 @@ export class StepsList {
           step.times > 1 ? ` (${step.times} times)` : null,
         ),
         this.#notes(step).map((note) => element('small', note)),
+        step.isKilledAfter
+          ? element('small.killed', 'e2d was killed after this step: its log ends without a stop.')
+          : null,
       ),
     );
   }
@@ -80,10 +96,10 @@ export class StepsList {
       decision === null ? null : `${decision.rule}: ${decision.reason}`,
       ...effects.map(({ id, reason }) =>
         reason && reason.sentence !== decision?.reason
-          ? `begins ${id}, by ${reason.rule}: ${reason.sentence}`
+          ? `started ${id} (${reason.rule}: ${reason.sentence})`
           : null,
       ),
-      plain.length === 0 ? null : `begins ${plain.join(', ')}`,
+      plain.length === 0 ? null : `started ${plain.join(', ')}`,
     ].filter((note) => note !== null);
   }
 

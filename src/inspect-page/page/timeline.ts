@@ -6,6 +6,8 @@ import type { Step } from './step.ts';
 /** Enough for more than an hour of a busy node. The oldest steps are dropped first. */
 const maxLiveSteps = 5000;
 
+const finalStates = ['stopped', 'failed'];
+
 export class Timeline {
   /** Ordered by wall time; each node's own steps keep their order. */
   readonly steps: Step[] = [];
@@ -35,6 +37,19 @@ export class Timeline {
   addLog({ steps }: { readonly steps: readonly Step[] }): void {
     for (const step of steps) if (!this.#byKey.has(keyOf(step))) this.#add(step);
     this.steps.sort((a, b) => a.wallMs - b.wallMs || a.seq - b.seq);
+    this.#markKills();
+  }
+
+  /** Checks every step again, because a segment that is added later can continue a run. */
+  #markKills(): void {
+    const laterRuns = new Set<string>();
+    const laterNodes = new Set<string>();
+    for (const step of this.steps.toReversed()) {
+      const isLast = !laterRuns.has(step.run);
+      step.isKilledAfter = isLast && laterNodes.has(step.node) && !finalStates.includes(step.to);
+      laterRuns.add(step.run);
+      laterNodes.add(step.node);
+    }
   }
 
   get nodes(): readonly string[] {
@@ -70,7 +85,7 @@ function keyOf({ node, run, seq }: Step): string {
   return `${node} ${run} ${seq}`;
 }
 
-/** Tells whether a step changed the state, started an effect or made a decision. */
-export function isEventful({ from, to, effects, decision }: Step): boolean {
-  return from !== to || effects.length > 0 || decision !== null;
+/** Tells whether a step changed the state, started an effect, decided, or preceded a kill. */
+export function isEventful({ from, to, effects, decision, isKilledAfter }: Step): boolean {
+  return from !== to || effects.length > 0 || decision !== null || isKilledAfter === true;
 }

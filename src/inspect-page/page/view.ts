@@ -42,7 +42,9 @@ interface DecisionView extends Omit<InspectedDecision, 'kind'> {
   readonly kind: InspectedDecision['kind'] | null;
 }
 
-interface GlanceView extends Omit<PageReport['glance'], 'health'> {
+export interface GlanceView
+  extends Omit<PageReport['glance'], 'health'>,
+    Pick<PageReport, 'quorum'> {
   readonly health: PageReport['glance']['health'] | 'unknown';
   readonly mayStop: PageReport['safeToStopOne'];
   /** The time of the last report. Present only while the node is unreachable. */
@@ -85,7 +87,11 @@ export function viewOfReport(
     decision: report.decision,
     waiting: report.waitingFor,
     next: report.next,
-    glance: { ...report.glance, mayStop: report.safeToStopOne },
+    glance: {
+      ...report.glance,
+      mayStop: report.safeToStopOne,
+      quorum: report.quorum,
+    },
     warnings: report.warnings,
     errors: errorsIn(report),
     timers: report.timers.map((timer) => ({

@@ -17,6 +17,15 @@ export function dayOf(wallMs: number): string {
   return day.format(wallMs);
 }
 
+/** `2026-01-31T10:00:00Z`, which `e2d restore --to-time` accepts. */
+export function utcTime(wallMs: number): string {
+  return `${new Date(wallMs).toISOString().slice(0, 19)}Z`;
+}
+
+export function capitalized(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}`;
+}
+
 /** `0.4 s`, `12 s`, `3 min 05 s`, `2 h 10 min`, `4 d 3 h`. */
 export function duration(ms: number): string {
   const seconds = Math.max(0, ms) / 1000;

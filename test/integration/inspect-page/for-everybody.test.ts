@@ -33,14 +33,14 @@ test('every control is reachable with the Tab key and shows a focus outline', as
 test('the history can be navigated with the keyboard alone', async () => {
   const page = await open();
   await page.keyboard.press('ArrowLeft');
-  await page.getByText('Looking back').waitFor();
+  await page.getByText('Past step').waitFor();
   const before = await page.locator('#line').inputValue();
   await page.keyboard.press('ArrowLeft');
   expect(Number(await page.locator('#line').inputValue())).toBe(Number(before) - 1);
   await page.getByRole('button', { name: 'Back to live' }).focus();
   await page.keyboard.press('Enter');
   await page.getByText('Live', { exact: true }).waitFor();
-  await page.getByRole('combobox', { name: 'Picture' }).selectOption({ label: 'member' });
+  await page.getByRole('combobox', { name: 'Diagram' }).selectOption({ label: 'member' });
   expect(await page.locator('figure:visible').count()).toBe(1);
 });
 
@@ -51,14 +51,14 @@ test('has landmarks, headings and accessible names for its controls', async () =
     /- banner:/,
     /- main:/,
     /- contentinfo:/,
-    /navigation "Time line"/,
+    /navigation "Timeline"/,
     /region "Now"/,
     /region "Chart"/,
     /region "Cluster"/,
     /heading "e2d a" \[level=1\]/,
     /heading "Active states" \[level=3\]/,
-    /slider "Time line"/,
-    /combobox "Picture"/,
+    /slider "Timeline"/,
+    /combobox "Diagram"/,
     /img "The member chart\. Active: .*member\.etcd\.up\.healthy/,
     /list "Active states"/,
     /rowheader "b"/,

@@ -1,5 +1,5 @@
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
-import { serveInspection } from '../../../src/cli/inspect/web.ts';
+import { type Inspection, serveInspection } from '../../../src/cli/inspect/web.ts';
 import type { AskReport } from '../../../src/inspect-page/live-reports.ts';
 import { provideChromium } from '../../support/chromium.ts';
 
@@ -30,7 +30,11 @@ export interface Served {
   end(): Promise<number>;
 }
 
-export async function serve(ask: AskReport, port = 0): Promise<Served> {
+export async function serve(
+  ask: AskReport,
+  port = 0,
+  sources: Pick<Inspection, 'askCertificates' | 'readRanges'> = {},
+): Promise<Served> {
   const interrupted = new AbortController();
   let told = '';
   let exit: Promise<number> = Promise.resolve(-1);
@@ -43,7 +47,13 @@ export async function serve(ask: AskReport, port = 0): Promise<Served> {
       told += text;
     };
     const terminal = { out, err, errIsTerminal: false };
-    exit = serveInspection({ ask, port, terminal, signal: interrupted.signal });
+    exit = serveInspection({
+      ask,
+      ...sources,
+      port,
+      terminal,
+      signal: interrupted.signal,
+    });
     exit.catch(reject);
   });
   return {

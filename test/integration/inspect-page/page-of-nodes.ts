@@ -3,6 +3,19 @@ import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
 import { launchBrowser, type Opened, openPage, type Served, serve } from './open-page.ts';
 import type { ScriptedNode } from './scripted-node.ts';
 
+const at = (time: string) => Date.parse(`2026-01-02T${time}Z`);
+const certificate = {
+  role: 'peer',
+  path: '/p',
+  subject: 'a',
+  notAfter: '2027-01-01T00:00:00Z',
+  leftMs: 864e6,
+};
+const rangesWithGap = [
+  { lineage: 'l1', fromRevision: 1, toRevision: 400, fromMs: at('00:00'), toMs: at('09:00') },
+  { lineage: 'l1', fromRevision: 420, toRevision: 900, fromMs: at('09:01'), toMs: at('23:00') },
+];
+
 /** The state of one test: its nodes, and the first node's page once it is opened. */
 interface Staged {
   nodes: readonly ScriptedNode[];
@@ -30,7 +43,10 @@ export function pageOfNodes(start: () => Promise<readonly ScriptedNode[]>) {
     staged = { nodes: [], served: null, opened: null };
     if (browser === null) return context.skip(noBrowser);
     staged.nodes = await start();
-    staged.served = await serve(nodeAt(0).ask);
+    staged.served = await serve(nodeAt(0).ask, 0, {
+      readRanges: async () => rangesWithGap,
+      askCertificates: async () => [certificate],
+    });
   });
   afterEach(async () => {
     await staged.opened?.close();

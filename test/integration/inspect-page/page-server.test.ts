@@ -120,14 +120,14 @@ describe('the page server', () => {
     ];
     for (const path of outside) {
       const answer = await get(url + path);
-      expect(answer).toMatchObject({ status: 403, body: expect.stringContaining('has printed') });
+      expect(answer).toMatchObject({ status: 403, body: expect.stringContaining('e2d printed') });
       expect(answer.headers['set-cookie']).toBeUndefined();
     }
     expect((await get(entrance, { headers: { Host: 'evil.example' } })).status).toBe(403);
     const first = await get(entrance);
     expect(first.status).toBe(303);
     const second = await get(entrance);
-    expect(second).toMatchObject({ status: 403, body: expect.stringContaining('Another browser') });
+    expect(second).toMatchObject({ status: 403, body: expect.stringContaining('another browser') });
     const Cookie = String(first.headers['set-cookie']).split(';', 1)[0] ?? '';
     expect((await get(entrance, { headers: { Cookie } })).status).toBe(303);
     expect((await get(url, { headers: { Cookie } })).status).toBe(200);
@@ -141,7 +141,7 @@ describe('the page server', () => {
     await expect(serve(silent, port)).rejects.toMatchObject({
       code: 'E2D_PORT_TAKEN',
       exit: 1,
-      message: `Port ${port} of 127.0.0.1 is taken by another program.`,
+      message: `Port ${port} on 127.0.0.1 is already in use.`,
       remedy: expect.stringContaining('--port'),
     });
   });

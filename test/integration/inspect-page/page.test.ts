@@ -34,7 +34,7 @@ describe('the live node', () => {
         .evaluateAll((all) => all.map((one) => one.getAttribute('data-picture')));
     expect(await shown()).toEqual(expect.arrayContaining(['node', 'member', 'backup']));
     expect(await shown()).not.toContain('join');
-    await page.getByRole('combobox', { name: 'Picture' }).selectOption({ label: 'join' });
+    await page.getByRole('combobox', { name: 'Diagram' }).selectOption({ label: 'join' });
     expect(await shown()).toEqual(['join']);
   });
 
@@ -67,13 +67,44 @@ describe('the live node', () => {
     const health = () => page.locator('#glance').getAttribute('data-health');
     await expect.poll(health).toBe('degraded');
     expect(await text('glance')).toMatch(/^Cluster c1 — degraded \(2 voters of the 3/);
-    expect(await text('glance')).toMatch(/May one more stop\?\s+No: /);
+    expect(await text('lines')).toMatch(/Safe to stop a member\s+No: /);
     nodeAt(0).seeThreeVoters();
     await expect.poll(health).toBe('well');
     expect(await text('glance')).toMatch(/^Cluster c1 — healthy \(3 of 3 voters healthy\)/);
-    expect(await text('glance')).toMatch(/May one more stop\?\s+Yes: /);
+    expect(await text('lines')).toMatch(/Safe to stop a member\s+Yes: /);
     nodeAt(0).loseQuorum();
     await expect.poll(health).toBe('down');
+    expect(opened().complaints).toEqual([]);
+  });
+
+  test('shows the status in order, then the backups with their gaps', async () => {
+    nodeAt(0).becomeHealthy().seeThreeVoters().statusChanges = {
+      warnings: ['the disk is almost full. Free some disk space.'],
+      snapshots: {
+        storeUrl: 'file:///backups',
+        state: 'idle',
+        last: null,
+        failures: 0,
+        fault: null,
+        retention: null,
+        proof: null,
+        proofFault: null,
+        verifyIntervalMs: null,
+        proofOverdue: false,
+        health: { behindMs: 0, limitMs: 60_000, restorableRevision: 900, checkedAgoMs: 0 },
+      },
+    };
+    const page = await open();
+    const timeline = page.getByRole('img', { name: /^Restorable from .*T00:00:00Z .* 1 gap\.$/ });
+    expect((await timeline.locator('.gap').boundingBox())?.width).toBeGreaterThanOrEqual(8);
+    expect(await text('range-table')).toMatch(
+      /420 to 900.*Gap\s+\S+09:00:00Z\s+\S+09:01:00Z.*1 to 400/s,
+    );
+    expect(await text('backup-verdict')).toMatch(/Up to date.*900/);
+    expect(await readText(page, 'main')).toMatch(
+      /^Cluster c1.*Members.*Quorum.*Backup\s.*Certificates.*Warnings.*Free some.*Backups.*Chart/s,
+    );
+    expect(await text('lines')).toMatch(/Quorum\s+Held.*Certificates\s+Valid for 10 d/s);
     expect(opened().complaints).toEqual([]);
   });
 
@@ -104,10 +135,10 @@ describe('the live node', () => {
   test('is shown as unreachable and then recovers', async () => {
     const page = await open();
     await nodeAt(0).fallSilent();
-    await page.getByText('No answer', { exact: true }).waitFor();
+    await page.getByText('Unreachable', { exact: true }).waitFor();
     expect(await text('problem')).toContain('no socket');
     expect(await page.locator('#glance').getAttribute('data-health')).toBe('unknown');
-    expect(await text('glance')).toMatch(/As told at [\d:.]+: this node does not answer now\./);
+    expect(await text('glance')).toMatch(/This node is unreachable\. Last report: [\d:.]+/);
     await nodeAt(0).answer();
     await page.getByText('Live', { exact: true }).waitFor();
     expect((await text('problem')).trim()).toBe('');
@@ -118,12 +149,12 @@ describe('the recent history', () => {
   test('can be browsed with the slider, and left with "Back to live"', async () => {
     nodeAt(0).becomeHealthy();
     const page = await open();
-    const line = page.getByRole('slider', { name: 'Time line' });
+    const line = page.getByRole('slider', { name: 'Timeline' });
     const newest = Number(await line.inputValue());
     expect(newest).toBeGreaterThan(2);
     await line.focus();
     await page.keyboard.press('Home');
-    await page.getByText('Looking back').waitFor();
+    await page.getByText('Past step').waitFor();
     expect(await activeIn('node')).toEqual(['node.preparing']);
     expect(await line.getAttribute('aria-valuetext')).toMatch(/start · step 1 of \d+.*preparing/);
     await page.keyboard.press('ArrowRight');
@@ -132,7 +163,7 @@ describe('the recent history', () => {
       .toEqual(['member.active.etcd.launching']);
     nodeAt(0).loseQuorum();
     await expect.poll(async () => Number(await line.getAttribute('max'))).toBeGreaterThan(newest);
-    expect(await page.getByText('Looking back').isVisible()).toBe(true);
+    expect(await page.getByText('Past step').isVisible()).toBe(true);
     await page.getByRole('button', { name: 'Back to live' }).click();
     await page.getByText('Live', { exact: true }).waitFor();
     expect(await activeIn('member', 'member.active.quorum')).toEqual(['member.active.quorum.lost']);

@@ -81,11 +81,7 @@ test('a bundle is shown as one timeline, with the warnings and etcd log of each 
   await page.getByText(/cut\.gz.*damaged/).waitFor();
   await drop({ name: 'incident.gz', content });
   await page.getByText('Recorded log', { exact: true }).waitFor();
-  expect(await page.locator('#node option').allTextContents()).toEqual([
-    'whichever acts',
-    'a',
-    'b',
-  ]);
+  expect(await page.locator('#node option').allTextContents()).toEqual(['All nodes', 'a', 'b']);
   expect(await text('#bundles')).toContain('Warning of b.');
   await page.getByText('etcd log of b').click();
   await page.getByText('warn: slow disk on b').waitFor();
@@ -101,7 +97,7 @@ test('logs of several nodes form one timeline that can be filtered by node', asy
   ];
   await page.locator('#files').setInputFiles(files);
   await page.getByText('Recorded log', { exact: true }).waitFor();
-  const line = page.getByRole('slider', { name: 'Time line' });
+  const line = page.getByRole('slider', { name: 'Timeline' });
   const all = Number(await line.getAttribute('max'));
   const times = await page
     .locator('#steps time')
@@ -113,9 +109,21 @@ test('logs of several nodes form one timeline that can be filtered by node', asy
   expect(await text('h1')).toBe('e2d a');
 });
 
+test('a run that ends without a stop is marked as killed', async () => {
+  const { page } = opened();
+  const first = await logOf(0);
+  const later = first.content
+    .toString()
+    .replace(/"run":"[^"]*"/, '"run":"second"')
+    .replace(/"begunAt":"\d+/, '"begunAt":"2999');
+  await drop(first, { name: 'later.jsonl', content: Buffer.from(later) });
+  await page.getByRole('button', { name: /^e2d on a was killed/ }).click();
+  expect(await text('#steps [aria-current]')).toContain('killed after this step');
+});
+
 test.each([
-  ['of another tool', 'pod.log', '{"level":"info","msg":"hi"}\n', /not an event log of e2d/],
-  ['that are no text', 'x.jsonl', '\u0000\u0001\u0002', /not an event log of e2d/],
+  ['of another tool', 'pod.log', '{"level":"info","msg":"hi"}\n', /not an e2d event log/],
+  ['that are no text', 'x.jsonl', '\u0000\u0001\u0002', /not an e2d event log/],
   ['that are empty', 'x.jsonl', '', /x\.jsonl is empty/],
   ['of a later version', 'x.jsonl', '{"format":"e2d-events","version":9}\n', /format version 9/],
 ])('files %s are refused with a clear message', async (_, name, content, sentence) => {
@@ -129,10 +137,13 @@ test.each([
 test('a truncated log is shown up to the cut, and a corrupt one is refused', async () => {
   const { content } = await logOf(0);
   await drop({ name: 'torn.jsonl', content: content.subarray(0, content.length - 20) });
-  await opened().page.getByRole('alert').getByText('last line of torn.jsonl is cut off').waitFor();
+  await opened()
+    .page.getByRole('alert')
+    .getByText('last line of torn.jsonl is truncated')
+    .waitFor();
   expect(await text('#source')).toBe('Recorded log');
   await drop({ name: 'cut.gz', content: gzipSync(content).subarray(0, 300) });
-  await opened().page.getByRole('alert').getByText('cut.gz is cut off or damaged').waitFor();
+  await opened().page.getByRole('alert').getByText('Cannot decompress cut.gz').waitFor();
   const lines = content.toString().split('\n');
   const damaged = [...lines.slice(0, 2), 'rubbish', ...lines.slice(2)].join('\n');
   await drop({ name: 'bad.jsonl', content: Buffer.from(damaged) });

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AnyEventObject } from 'xstate';
 import { firstEvent, firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import { askNode } from '../../../src/cli/client/control-client.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { type ControlServer, serveControl } from '../../../src/control/control-server.ts';
@@ -25,6 +26,8 @@ export class ScriptedNode {
   #step: Step;
   #seq = 0;
   #pid = 4711;
+  /** Replaces parts of the status that the test cannot script with events. */
+  statusChanges: Partial<StatusReport> = {};
 
   static async start(name = 'a'): Promise<ScriptedNode> {
     const node = new ScriptedNode(name, await mkdtemp(join(tmpdir(), 'e2d-page-')));
@@ -70,15 +73,18 @@ export class ScriptedNode {
     this.#control = await serveControl(join(this.folder, 'e2d.sock'), {
       inspect: ({ since }) =>
         this.#inspection.report({
-          status: statusReport(this.#step.snapshot, {
-            processId: this.#pid,
-            ...this.#inspection.since.ages(),
-            certificates: [],
-            search: null,
-            room: null,
-            warnings: [],
-            clock: systemClock,
-          }),
+          status: {
+            ...statusReport(this.#step.snapshot, {
+              processId: this.#pid,
+              ...this.#inspection.since.ages(),
+              certificates: [],
+              search: null,
+              room: null,
+              warnings: [],
+              clock: systemClock,
+            }),
+            ...this.statusChanges,
+          },
           timers: [...this.#timers].map(([id, dueMs]) => ({
             id,
             leftMs: Math.max(0, dueMs - systemClock.nowMs()),

@@ -9,6 +9,7 @@ import {
   shortId,
   statesInCharts,
 } from '../../../src/inspect-page/page/state-path.ts';
+import { Timeline } from '../../../src/inspect-page/page/timeline.ts';
 import { bytes, duration, eventName } from '../../../src/inspect-page/page/words.ts';
 import { EntryEncoder } from '../../../src/journal/entry-encoder.ts';
 import { settledVoter } from '../../support/chart-run.ts';
@@ -127,6 +128,24 @@ describe('a recorded log', () => {
     ]);
   });
 
+  test('marks a run as killed only if it ends without a stop and the node runs again', () => {
+    const timeline = new Timeline();
+    const add = (node: string, run: string, minute: number, state: string, seq = 1) => {
+      const start = { ...header, node, run, begunAt: `2026-01-01T00:0${minute}:00.000Z` };
+      const lines = [start, entry(seq, { state })].map((line) => JSON.stringify(line));
+      timeline.addLog(readLog('x', lines.join('\n')));
+    };
+    const killed = () => timeline.steps.filter((one) => one.isKilledAfter).map(({ run }) => run);
+    add('a', 'a1', 0, 'active.running');
+    add('b', 'b1', 1, 'active.running');
+    expect(killed()).toEqual([]);
+    add('a', 'a2', 3, 'failed');
+    add('a', 'a3', 4, 'active.running');
+    expect(killed()).toEqual(['a1']);
+    add('a', 'a1', 2, 'stopped', 2);
+    expect(killed()).toEqual([]);
+  });
+
   test('is read as e2d writes it', () => {
     const { snapshot } = settledVoter();
     const encoder = new EntryEncoder(JSON.stringify(header));
@@ -141,15 +160,15 @@ describe('a recorded log', () => {
   });
 
   test('is refused, or shown in part, with a message', () => {
-    expect(() => readLog('x', '{"a":1}')).toThrow('x is not an event log of e2d');
+    expect(() => readLog('x', '{"a":1}')).toThrow('x is not an e2d event log');
     expect(() => readLog('x', JSON.stringify({ ...header, version: 3 }))).toThrow('version 3');
     expect(() => readLog('x', `${log(entry(1, {}))}{}\n${JSON.stringify(entry(2, {}))}`)).toThrow(
       'line 3',
     );
     const torn = readLog('x', `${log(entry(1, {}))}{"seq":2,"at`);
     expect(torn.steps).toHaveLength(1);
-    expect(torn.note).toContain('cut off');
-    expect(readLog('x', log()).note).toContain('no step');
+    expect(torn.note).toContain('truncated');
+    expect(readLog('x', log()).note).toContain('no entries');
   });
 });
 

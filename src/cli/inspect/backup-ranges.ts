@@ -1,0 +1,36 @@
+import { historiesOfLineage } from '../../../machines/backup/lived.ts';
+import { type RestorableRange, rangesOf } from '../../../machines/backup/planner/ranges.ts';
+import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
+import { loadValues } from '../../config/load-config.ts';
+import { askStatus } from '../client/ask-reports.ts';
+import { askedNode } from '../client/asked-node.ts';
+import type { Invocation } from '../command.ts';
+import { helpOf } from '../own-flags.ts';
+import { seekerFor } from '../snapshot/past.ts';
+import { withStore } from '../snapshot/session.ts';
+
+/**
+ * Lists the restorable ranges of a node's cluster, including the lineages that it was restored
+ * from. The status report is not enough, because it does not know about gaps.
+ */
+export async function readRanges(
+  invocation: Invocation,
+  signal: AbortSignal,
+): Promise<readonly RestorableRange[]> {
+  const { command, flags } = invocation;
+  const { node, timeoutMs, environment } = await askedNode(invocation);
+  const status = await askStatus(node, { timeoutMs, signal });
+  const values = await loadValues({ help: helpOf(command), flags }, environment);
+  return withStore(
+    { values, environment, signal },
+    invocation,
+    async ({ snapshots }) => {
+      const backup = await BackupReader.open(snapshots, { signal });
+      const histories = historiesOfLineage(backup.listing.entries, status.cluster.lineage ?? '');
+      for (const { lineage } of histories) await backup.listLogs(lineage);
+      const requester = backup.requester(seekerFor(null, backup));
+      return histories.flatMap((history) => rangesOf(history, backup.contents, requester));
+    },
+    status,
+  );
+}
