@@ -86,7 +86,7 @@ function backupSummary(report: InspectReport, cache: RangeCache | null): BackupS
     isConfigured: report.snapshots !== null,
     verdict: backupSentence(report) ?? 'unknown, because this version of e2d does not report it',
     level: backupLevel(report),
-    details: snapshotSentences(report),
+    details: snapshotSentences(report).map((text, at) => (at === 0 ? `Snapshots: ${text}` : text)),
     ranges: cache?.get(report, systemClock.wallTime().getTime()) ?? null,
   };
 }

@@ -66,7 +66,7 @@ describe('the live node', () => {
     const page = await open();
     const health = () => page.locator('#glance').getAttribute('data-health');
     await expect.poll(health).toBe('degraded');
-    expect(await text('glance')).toMatch(/^Cluster c1 — degraded \(2 voters of the 3/);
+    expect(await text('glance')).toMatch(/^Cluster c1 — degraded \(2 of 3 required voters/);
     expect(await text('lines')).toMatch(/Safe to stop a member\s+No: /);
     nodeAt(0).seeThreeVoters();
     await expect.poll(health).toBe('well');
