@@ -46,8 +46,8 @@ describe.each(folders)('the etcd of %s', (programs) => {
     const shown = await runE2d('adopt', '--dry-run', ...places, '--etcd-cache-dir', 'cache');
     expect(shown.stdout).toContain(`etcd-cache-dir: ${resolve('cache')}\n`);
     const from = performance.now();
-    expect(await adopt(first)).toContain('etcd goes on as it runs');
-    expect(await adopt(second)).toContain('etcd goes on as it runs');
+    expect(await adopt(first)).toContain('etcd keeps running without a restart');
+    expect(await adopt(second)).toContain('etcd keeps running without a restart');
     expect([first.etcdPid, second.etcdPid]).toEqual(pids);
     expect(witnesses.writer.longestGapMs(from)).toBeLessThan(1_000);
     for (const { gateway } of cluster.nodes) await witnesses.writer.assertAllAcknowledged(gateway);
@@ -61,7 +61,7 @@ describe.each(folders)('the etcd of %s', (programs) => {
       withinMs: 40_000,
       explain: () => cluster.explain(),
     });
-    expect(await adopt(third)).toContain('etcd n3 does not run');
+    expect(await adopt(third)).toContain('etcd n3 is not running');
     await expectNothingLost(cluster, witnesses);
     expectNoMembershipChange(before, witnesses.recorder);
   });

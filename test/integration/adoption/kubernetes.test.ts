@@ -75,7 +75,7 @@ describe.skipIf(bootBlocker() !== null)('a Kubernetes node', () => {
   const adoptAll = async (flags: (name: string) => string, asked: string) => {
     for (const { name } of nodes) {
       const said = await machine.run(`e2d adopt --yes --cluster-name ${name} ${flags(name)} 2>&1`);
-      expect(said).toContain(`e2d looks after ${name} now.`);
+      expect(said).toContain(`e2d now manages ${name}.`);
       await machine.hasWritten(5);
     }
     expect(await machine.lostWrites(asked)).toBe('');
@@ -131,7 +131,7 @@ describe.skipIf(bootBlocker() !== null)('a Kubernetes node', () => {
     const refused = await machine.fails(
       'e2d adopt --yes --cluster-name n1 --data-dir /mnt/master-n1',
     );
-    expect(refused).toMatch(/process \d+ \(.*\) has started it, and may again/);
+    expect(refused).toMatch(/started by process \d+ \(.*\), which may restart it/);
     const manifest = (name: string) => `/etc/kubernetes/manifests/main-${name}.yaml`;
     await adoptAll((name) => `--data-dir /mnt/master-${name} --manifest ${manifest(name)}`, asked);
   });

@@ -21,9 +21,9 @@ test('a stopped etcd is adopted with its existing client port', async () => {
   expect(exit).toBe(0);
   const text = readFileSync(file, 'utf8');
   expect(text).toContain(`client-addr: :${new URL(clientUrl).port}\n`);
-  expect(text).toContain(`start it again: e2d run --config ${file}\n`);
-  expect(out).toContain(`those that matter belong in etcd-extra-args of ${file}.\n`);
-  expect(out).toContain(`set them as etcd-extra-args in ${file} first. Start e2d now: `);
+  expect(text).toContain(`stop e2d, then run "e2d run --config ${file}"\n`);
+  expect(out).toContain(`Add any that you need to etcd-extra-args in ${file}.\n`);
+  expect(out).toContain(`first add them to etcd-extra-args in ${file}. Start e2d now: `);
 });
 
 test('a data directory reveals the client URLs of its own member, but not of another', async () => {

@@ -61,7 +61,9 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     const said = await machine.fails(
       'e2d adopt --yes --cluster-name n1 --data-dir /var/lib/etcd/n1',
     );
-    expect(said).toContain('member n3 is not healthy, and two would be away at once (S14)');
+    expect(said).toContain(
+      'member n3 is unhealthy, and only one member may be down at a time (S14)',
+    );
     await machine.run('test ! -e /etc/e2d/n1.yaml; systemctl start etcd-n3');
   });
 
@@ -72,13 +74,15 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
       sed -n 's/^Environment=//p' etcd-n3.service | tr ' ' '\\n' > /etc/default/etcd-n3
       sed -i 's|^Environment=.*|EnvironmentFile=-/etc/default/%p|' etcd-n3.service
       systemctl daemon-reload`);
-    expect(await machine.run(adopt('n3'))).toContain('etcd-n3.service, which waits to start it');
+    expect(await machine.run(adopt('n3'))).toContain(
+      'Disable etcd-n3.service, which would otherwise start this etcd',
+    );
     // Simulates the lock of an etcd in a container, whose flags e2d cannot see.
     const locked = `flock /var/lib/etcd/n3/member/snap/db sh -c '! ${adopt('n3')}'`;
     expect(await machine.run(`${locked} 2>&1`)).toContain('has the database in /var/lib/etcd/n3');
     await machine.run('cp -a /var/lib/etcd/n3 /var/tmp/n4');
     const hidden = await machine.fails(adopt('n4', '/var/tmp/n4'));
-    expect(hidden).toContain('the service of e2d sees nothing that is in /var/tmp');
+    expect(hidden).toContain('the e2d service has no access to /var/tmp');
     await machine.run('systemctl start etcd-n3; rm -r /var/tmp/n4');
   });
 
@@ -92,18 +96,18 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     await machine.run('cat > /etc/systemd/system/client.service', client);
     await machine.run('systemctl start client');
     expect(await machine.fails(adopt('n1'))).toContain(
-      'client.service would end with etcd-n1.serv',
+      'client.service would stop together with etcd-n1.service',
     );
     await machine.run('systemctl stop client; rm /etc/systemd/system/client.service');
     await machine.run('systemctl daemon-reload');
     for (const name of ['n1', 'n2']) {
-      expect(await machine.run(adopt(name))).toContain(`e2d looks after ${name} now.`);
+      expect(await machine.run(adopt(name))).toContain(`e2d now manages ${name}.`);
       await machine.hasWritten(5);
     }
     // Another supervisor would keep restarting etcd after the adoption.
     const monit = 'while sleep 0.1; do systemctl start etcd-n3; done';
     await machine.run(`systemd-run --unit monit bash -c '${monit}'`);
-    expect(await machine.fails(adopt('n3'))).toContain('or something starts it again');
+    expect(await machine.fails(adopt('n3'))).toContain('or something restarted it');
     await machine.fails('systemctl is-active e2d@n3');
     await machine.run('systemctl stop monit');
     // S18: the adoption can be killed after any step.
@@ -115,7 +119,7 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     const interrupted = 'PATH=/opt/killing:$PATH KILLED_AFTER=enable SIGNALS="HUP INT"';
     await machine.fails(`${interrupted} ${adopt('n3')}`);
     await machine.run('e2d status --cluster-name n3 --wait');
-    expect(await machine.run(adopt('n3'))).toContain('An e2d looks after n3 already');
+    expect(await machine.run(adopt('n3'))).toContain('n3 is already managed by e2d');
     await machine.run('! systemctl is-enabled etcd-n1 etcd-n2 etcd-n3');
     expect(await listed()).toBe(before);
     expect(await machine.lostWrites(everyone)).toBe('');
@@ -123,17 +127,19 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
       'e2d status --cluster-name n2 --wait; e2d status --cluster-name n2',
     );
     expect(seen).toContain('healthy (3 of 3 voters healthy)');
-    expect(seen).not.toContain('its e2d is missing');
+    expect(seen).not.toContain('its e2d is down');
   });
 
   test('is released without a restart, and the remaining unit restarts it after a crash', async () => {
     const keys = '--cluster-name n1 --dry-run --remove-keys';
-    expect(await machine.fails(`e2d release ${keys}`)).toContain('n2 and n3 have an e2d');
+    expect(await machine.fails(`e2d release ${keys}`)).toContain(
+      'while e2d is running on n2 and n3',
+    );
     // S23: e2d checks what the kubelet would start before it stops etcd.
     const toKubelet = 'e2d release --dry-run --cluster-name n1 --manifest /etc/pods/manifests/a';
-    expect(await machine.fails(toKubelet)).toContain('there is no /etc/pods/a.before-e2d');
+    expect(await machine.fails(toKubelet)).toMatch(/\/etc\/pods\/a\.before-e2d, .* does not exist/);
     await machine.run('mkdir /etc/pods; echo image: etcd:3.4.13-0 > /etc/pods/a.before-e2d');
-    expect(await machine.fails(toKubelet)).toContain('which etcd 3.4.13 cannot read (S23)');
+    expect(await machine.fails(toKubelet)).toContain('etcd 3.4.13 cannot read it (S23)');
     const before = await pidOf('n1');
     for (const name of ['n3', 'n2', 'n1']) {
       const last = name === 'n1' ? '--remove-keys' : '';
@@ -153,8 +159,8 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     // Adopt again, now from the units that wait alongside the running etcd of n2 and n3.
     const other = await pidOf('n2');
     const again = await machine.run('e2d adopt --yes --cluster-name n2');
-    expect(again).toContain('etcd-n2.service, which waits to start it, is disabled');
-    expect(again).toContain('etcd goes on as it runs');
+    expect(again).toContain('Disable etcd-n2.service, which would otherwise start this etcd');
+    expect(again).toContain('etcd keeps running without a restart');
     expect(await pidOf('n2')).toBe(other);
     expect(await machine.lostWrites(everyone)).toBe('');
   });

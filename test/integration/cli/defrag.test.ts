@@ -26,7 +26,7 @@ afterAll(() => cluster.destroy());
 test('shows the reclaimable space, asks for confirmation, and defragments one member at a time', async () => {
   const shown = await callE2d('defrag', '--dry-run', ...flags);
   expect(shown).toMatchObject({ exit: 0, err: '' });
-  expect(shown.out).toMatch(/^MEMBER +DATABASE +IN USE +GIVES BACK +STALLS FOR\n(n\d .*\n){3}$/);
+  expect(shown.out).toMatch(/^MEMBER +DATABASE +IN USE +RECLAIMABLE +EST\. STALL\n(n\d .*\n){3}$/);
 
   const unasked = await callE2d('defrag', ...flags);
   expect(unasked).toMatchObject({ exit: 2 });
@@ -46,7 +46,9 @@ test('shows the reclaimable space, asks for confirmation, and defragments one me
   const writer = cluster.writer();
   const { out, err, exit } = await callE2d('defrag', '--yes', ...flags);
   expect({ err, exit }).toEqual({ err: '', exit: 0 });
-  const done = [...out.matchAll(/^(n\d) took \S+: \d+\.\d MiB are [\d.]+ [KM]iB now\.$/gm)];
+  const done = [
+    ...out.matchAll(/^Defragmented (n\d) in \S+: from \d+\.\d MiB to [\d.]+ [KM]iB\.$/gm),
+  ];
   expect(done).toHaveLength(3);
   expect(done[2]?.[1]).toBe(leader.name);
   expect(out).toMatch(/\nDone\.\n$/);

@@ -133,27 +133,29 @@ describe('e2d inspect reports a clear error for', () => {
   test('a missing socket', async () => {
     const { exit, out, err } = await e2d();
     expect({ exit, out }).toEqual({ exit: 1, out: '' });
-    expect(err).toMatch(/^e2d: No e2d runs with this state dir: .*e2d\.sock\.\nStart it with/);
+    expect(err).toMatch(
+      /^e2d: e2d is not running with this state directory: .*e2d\.sock does not exist\.\nStart it with/,
+    );
   });
 
   test('a stale socket', async () => {
     await writeFile(join(folder, 'e2d.sock'), '');
     const { exit, err } = await e2d();
     expect(exit).toBe(1);
-    expect(err).toMatch(/^e2d: The e2d that made .* is no longer running\.\n/);
+    expect(err).toMatch(/^e2d: The e2d that created .* is no longer running\.\n/);
   });
 
   test('a timeout', async () => {
     const close = await impostor();
     const { exit, err } = await e2d('--timeout', '200ms');
     expect(exit).toBe(1);
-    expect(err).toMatch(/^e2d: e2d did not answer at .* within 0\.2 s\.\n/);
+    expect(err).toMatch(/^e2d: e2d at .* did not respond within 0\.2 s\.\n/);
     await close();
   });
 
   test.each([
-    ['another program', 'HTTP/1.1 400 Bad Request\r\n', 'does not speak as this e2d does'],
-    ['another report', '{"result":{"node":1}}\n', 'reports in a form that this e2d does not know'],
+    ['another program', 'HTTP/1.1 400 Bad Request\r\n', 'Cannot parse the response from /'],
+    ['another report', '{"result":{"node":1}}\n', 'Cannot parse the response from e2d at'],
   ])('an unexpected response (%s)', async (_, answer, sentence) => {
     const close = await impostor(answer);
     const { exit, out, err } = await e2d();
@@ -166,14 +168,14 @@ describe('e2d inspect reports a clear error for', () => {
     await serve({ status: () => ({}) });
     const { exit, err } = await e2d();
     expect(exit).toBe(1);
-    expect(err).toContain('reports in a form that this e2d does not know');
+    expect(err).toContain('Cannot parse the response from e2d at');
   });
 
   test.each([
-    [['--watch'], '--watch draws on a terminal, and here is none.'],
-    [['--watch', '--format', 'svg'], 'it cannot be had with --format svg.'],
+    [['--watch'], '--watch needs a terminal.'],
+    [['--watch', '--format', 'svg'], '--watch cannot be used with --format svg.'],
     [['--format', 'png'], '--format "png" must be tree, json, mermaid, dot or svg.'],
-    [['S1'], '"e2d inspect" takes no argument; "S1" was given.'],
+    [['S1'], '"e2d inspect" takes no arguments, but got "S1".'],
   ])('the arguments %j', async (args, sentence) => {
     await serve({ inspect });
     const { exit, out, err } = await e2d(...args);
@@ -219,7 +221,7 @@ describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
     await view.shows('● active.running');
     await control?.close();
     control = null;
-    await view.shows('No answer for');
+    await view.shows('No response for');
     await serve({ inspect: () => ({ ...run.report(), path: 'join' }) });
     await view.shows('Node a, path join');
     view.child.stdin.write(key);

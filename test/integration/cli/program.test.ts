@@ -74,9 +74,7 @@ describe('exit codes and streams', () => {
       env: { E2D_LOG_LEVEL: 'loud', E2D_NAEM: 'm1' },
     });
     expect(found).toMatchObject({ exit: 2, out: '' });
-    expect(found.err).toMatch(
-      /^e2d: 4 things are wrong:\n {2}- E2D_NAEM .* Did you mean E2D_NAME\?/,
-    );
+    expect(found.err).toMatch(/^e2d: Found 4 problems:\n {2}- E2D_NAEM .* Did you mean E2D_NAME\?/);
     expect(found.err).toMatch(/- --host "x y" must be .*\n {2}- -n "2" must be 1, 3, 5 or 7\./);
     expect(found.err).toMatch(/- E2D_LOG_LEVEL "loud" must/);
   });
@@ -85,9 +83,11 @@ describe('exit codes and streams', () => {
     const found = await e2d({ args: ['status'] });
     expect(found).toMatchObject({ exit: 1, out: '' });
     expect(found.err).toBe(
-      `e2d: No e2d runs with this state dir: there is no socket ${folder}/data/e2d/e2d.sock.\n` +
-        'Start it with "systemctl start e2d" where it is a service, else by the very command line of before; or give the ' +
-        '--config or --data-dir that it was started with. If it runs, its log says what it still waits for.\n',
+      'e2d: e2d is not running with this state directory: the control socket ' +
+        `${folder}/data/e2d/e2d.sock does not exist.\nStart it with "systemctl start e2d" ` +
+        '(or its previous command line, if it is not a service). If it is already running, ' +
+        'pass the --config or --data-dir that it uses, or check its log for what it is ' +
+        'waiting for.\n',
     );
   });
 
@@ -130,13 +130,13 @@ test('Ctrl-C at a prompt exits with 130 and says that nothing was done', async (
   });
   let said = '';
   script.stdout.on('data', (chunk) => {
-    const wasAsked = said.includes('to go on');
+    const wasAsked = said.includes('to confirm');
     said += String(chunk);
-    if (!wasAsked && said.includes('to go on')) script.stdin.write('\u0003');
+    if (!wasAsked && said.includes('to confirm')) script.stdin.write('\u0003');
   });
   const [exit] = await once(script, 'close');
   expect(exit, said).toBe(130);
-  expect(said).toMatch(/to go on: [^\n]*\ne2d: Nothing was done\.\r\n/);
+  expect(said).toMatch(/to confirm: [^\n]*\ne2d: Cancelled\. Nothing was changed\.\r\n/);
   expect(await readdir(store)).toEqual([record.id]);
 });
 
@@ -155,7 +155,7 @@ describe('e2d run on a machine that is still booting', () => {
   test('waits for a missing config file and reads it once it exists', async () => {
     const late = join(folder, 'late.yaml');
     const { ended, line } = begin('--config', late);
-    expect(await line()).toMatch(/Waiting for what the configuration names: --config .*ENOENT/);
+    expect(await line()).toMatch(/Waiting to start: .*--config .*ENOENT/);
     await writeFile(late, 'log-level: loud\n');
     expect(await line()).toMatch(/log-level in .*late.yaml "loud" must be/);
     expect(await ended).toBe(2);
@@ -163,14 +163,16 @@ describe('e2d run on a machine that is still booting', () => {
 
   test('waits for an address that the machine does not have yet', async () => {
     const { child, ended, line } = begin('--host', '192.0.2.1');
-    expect(await line()).toMatch(/This machine does not have the address 192\.0\.2\.1, where/);
+    expect(await line()).toMatch(
+      /Cannot listen on 192\.0\.2\.1, because this machine does not have that address/,
+    );
     child.kill('SIGTERM');
     expect(await ended).toBe(0);
   });
 
   test('stops on SIGTERM while it waits for a host name to resolve', async () => {
     const { child, ended, line } = begin('--host', 'db1.invalid');
-    expect(await line()).toMatch(/--host names the host .*db1.invalid.*, which has no address/);
+    expect(await line()).toMatch(/Cannot resolve the host .*db1.invalid.* of --host/);
     child.kill('SIGTERM');
     expect(await ended).toBe(0);
   });
@@ -206,7 +208,7 @@ describe('e2d status', () => {
       ]);
       for (const { exit, out, err } of asked) {
         expect({ exit, err }).toEqual({ exit: 0, err: '' });
-        expect(out).toMatch(/^Cluster cdf818194e3a8c32 — degraded \(2 voters of the 3 that are /);
+        expect(out).toMatch(/^Cluster cdf818194e3a8c32 — degraded \(2 of 3 required voters/);
       }
     });
   });
@@ -240,7 +242,8 @@ describe('e2d status', () => {
       await chmod(join(stateDir, 'e2d.sock'), 0o600);
       const found = await e2d({ args: ['status', '--state-dir', stateDir], uid: 65_534 });
       expect(found).toMatchObject({ exit: 1, out: '' });
-      const denied = /^e2d: You may not talk to the e2d behind .*\nAsk as the user/;
+      const denied =
+        /^e2d: Permission denied on the control socket .*\nRun this command as root or as the user/;
       expect(found.err).toMatch(denied);
       const probe = ['status', '--check', '--state-dir', stateDir];
       expect(await e2d({ args: probe, uid: 65_534 })).toMatchObject({ exit: 3, err: found.err });
@@ -263,6 +266,6 @@ describe('e2d status', () => {
     await once(child, 'close');
     const found = await e2d({ args: ['status', '--state-dir', stateDir] });
     expect(found.exit).toBe(1);
-    expect(found.err).toMatch(/^e2d: The e2d that made .* is no longer running\.\n/);
+    expect(found.err).toMatch(/^e2d: The e2d that created .* is no longer running\.\n/);
   });
 });

@@ -75,7 +75,7 @@ test('status and metrics work through the remote admin API', async () => {
 });
 
 test.each([
-  ['one that stands for no role', () => ({ shown: nobody }), /gives no role/],
+  ['one that stands for no role', () => ({ shown: nobody }), /grants no role/],
   ['a wrong authority', () => ({ authority: other }), /is not trusted: .*certificate/],
   [
     'a name that is not in the certificate',
@@ -85,12 +85,12 @@ test.each([
   [
     'a key of another certificate',
     () => ({ shown: { ...viewer, key: nobody.key } }),
-    /cannot be used together/,
+    /Cannot load --ca-cert, --client-cert and --client-key: /,
   ],
   [
     'an authority that is none',
     () => ({ authority: file('empty.crt', '') }),
-    /cannot be used together/,
+    /Cannot load --ca-cert, --client-cert and --client-key: /,
   ],
   [
     'files that are not there',
@@ -100,12 +100,12 @@ test.each([
   [
     'a port where nobody is',
     () => ({ endpoint: `${host}:1` }),
-    /Nothing answers at 127\.0\.0\.1:1\./,
+    /Connection refused at 127\.0\.0\.1:1\./,
   ],
   [
     'a name that nobody has',
     () => ({ endpoint: 'nobody.invalid' }),
-    /nobody\.invalid:7981 cannot be asked/,
+    /Cannot query the node at nobody\.invalid:7981: /,
   ],
 ])('reports a clear error for %s', async (_, asking: () => Asking, sentence) => {
   const { code, out, err } = await e2d('status', ...flags(asking()));
@@ -118,7 +118,7 @@ test('--endpoint requires a host and all mutual TLS flags', async () => {
   const { code, err } = await e2d('status', '--endpoint', ':7981');
   expect(code).toBe(2);
   expect(err).toContain('--endpoint also needs --ca-cert, --client-cert, --client-key.');
-  expect(err).toContain('--endpoint needs the host of the node.');
+  expect(err).toContain('--endpoint must include a host.');
 });
 
 test('recognizes a server that is not e2d', async () => {
@@ -132,6 +132,8 @@ test('recognizes a server that is not e2d', async () => {
     const { port } = one.address() as AddressInfo;
     told.push((await e2d('status', ...flags({ endpoint: `${host}:${port}` }))).err);
   }
-  expect(told[0]).toMatch(/does not speak TLS\.\n.* --control-addr, and not one of etcd/);
-  expect(told[1]).toMatch(/does not speak as this e2d does\.\n.* --control-addr .*not one of etcd/);
+  expect(told[0]).toMatch(/does not use TLS\.\n.* --control-addr, not an etcd port/);
+  expect(told[1]).toMatch(
+    /Cannot parse the response from .*\.\n.* --control-addr .*not an etcd port/,
+  );
 });

@@ -150,7 +150,7 @@ describe('e2d restore', () => {
     const { exit, out } = await e2d('restore', '--call-off', '--yes', '--lineage', 'l-1');
     expect({ exit, out }).toMatchObject({
       exit: 0,
-      out: expect.stringContaining('was told to let go'),
+      out: expect.stringContaining('to cancel the restore plan'),
     });
     expect(node.orders).toEqual([{ kind: 'callOff', snapshotId: null, lineage: 'l-1' }]);
   });
@@ -163,16 +163,16 @@ describe('e2d restore', () => {
     const { exit, out } = await e2d('restore', '--call-off', '--yes');
     expect({ exit, out }).toMatchObject({
       exit: 0,
-      out: expect.stringContaining('was told to let go'),
+      out: expect.stringContaining('to cancel the restore plan'),
     });
     expect(node.orders).toEqual([{ kind: 'callOff', snapshotId: null, lineage: null }]);
   });
 
   test('does not ask for confirmation if the node would refuse the request', async () => {
-    node.obstacle = 'there is nothing to call off';
+    node.obstacle = 'there is nothing to cancel';
     const found = await e2d('restore', '--call-off');
     expect(found).toMatchObject({ exit: 1, out: '' });
-    expect(found.err).toContain('would refuse this order: there is nothing to call off.');
+    expect(found.err).toContain('would refuse this request: there is nothing to cancel.');
     expect(node.orders).toEqual([]);
   });
 
@@ -186,16 +186,21 @@ describe('e2d restore', () => {
     expect(found).toMatchObject({ exit: 0 });
     expect(node.orders).toEqual([{ kind: 'goBack', snapshotId: record.id, lineage: 'l-1' }]);
     expect(node.leftBehind).toEqual({ from: 4651, to: 4752 });
-    expect(found.out).toContain('THE CLUSTER');
-    expect(found.out).toContain(`kept            ${record.id} (revision 4650)`);
-    expect(found.out).toContain('receipt         /state/receipts/l-2.json on m1');
-    expect(found.err).toContain('The node has taken the order');
+    expect(found.out).toContain('CLUSTER NOW');
+    expect(found.out).toContain(`kept         ${record.id} (revision 4650)`);
+    expect(found.out).toContain('receipt      /state/receipts/l-2.json on m1');
+    expect(found.err).toContain('The node accepted the request');
   });
 
   test.each([
-    ['no word on a terminal or in flags', [], /no terminal on which to ask/, 2],
-    ['--yes alone', ['--yes'], /no terminal on which to ask/, 2],
-    ['another lineage', ['--yes', '--lineage=l-9'], /--lineage l-9 .* of lineage l-1/, 1],
+    ['no word on a terminal or in flags', [], /confirmation without a terminal/, 2],
+    ['--yes alone', ['--yes'], /confirmation without a terminal/, 2],
+    [
+      'another lineage',
+      ['--yes', '--lineage=l-9'],
+      /--lineage l-9 does not match the cluster's lineage l-1/,
+      1,
+    ],
   ] as const)('sends no request with %s', async (_, flags, why, exit) => {
     const found = await e2d('restore', 'latest', ...flags, await store());
     expect(found.exit).toBe(exit);
@@ -206,12 +211,12 @@ describe('e2d restore', () => {
   test('--dry-run shows the plan and sends no request', async () => {
     const found = await e2d('restore', 'latest', '--dry-run', await store());
     expect(found).toMatchObject({ exit: 0, err: '' });
-    expect(found.out).toContain('First e2d takes a fresh snapshot');
+    expect(found.out).toContain('Safety snapshot: e2d first takes a new snapshot');
     expect(found.out).toContain('revisions 4651 to 4752 (102)');
     expect(node.orders).toEqual([]);
     node.position = null;
     const unsaid = await e2d('restore', 'latest', '--dry-run', await store());
-    expect(unsaid.out).toContain('HOW MUCH is left behind is not known');
+    expect(unsaid.out).toContain('ALL writes after this snapshot. Their number is unknown');
   });
 
   /** The status of an empty node that cannot tell which lineage to restore. */
@@ -225,12 +230,12 @@ describe('e2d restore', () => {
   test('S2: requires confirmation when the backup store is ambiguous, and refuses while a peer has data', async () => {
     node.status = ambiguous([]);
     const found = await e2d('restore', 'latest', await store());
-    expect(found.err).toContain('no terminal on which to ask');
+    expect(found.err).toContain('confirmation without a terminal');
     expect(found.err, 'later another one may be the latest').toContain(`e2d restore ${record.id} `);
     expect(found.out).toContain('m2 at http://m2:2380');
     node.status = ambiguous(degraded.peers);
     const held = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await store());
-    expect(held.err).toContain('No snapshot is restored now: m2 has data');
+    expect(held.err).toContain('Cannot restore a snapshot now: m2 may still have data');
     expect(node.orders).toEqual([]);
   });
 
@@ -242,7 +247,7 @@ describe('e2d restore', () => {
     const found = await e2d('restore', 'latest', await store());
     expect(found).toMatchObject({ exit: 0 });
     expect(node.orders).toEqual([{ kind: 'approve', snapshotId: record.id, lineage: 'l-1' }]);
-    expect(found.out).toContain('no snapshot was taken of it');
+    expect(found.out).toContain('no snapshot was taken before the restore');
   });
 
   test('requires --lineage if an unreachable machine may still have data', async () => {
@@ -253,7 +258,7 @@ describe('e2d restore', () => {
     };
     node.after = [restored];
     const url = await store();
-    expect((await e2d('restore', 'latest', url)).err).toContain('no terminal on which to ask');
+    expect((await e2d('restore', 'latest', url)).err).toContain('confirmation without a terminal');
     expect(node.orders).toEqual([]);
     expect(await e2d('restore', 'latest', '--yes', '--lineage=l-1', url)).toMatchObject({
       exit: 0,
@@ -262,10 +267,10 @@ describe('e2d restore', () => {
   });
 
   test('reports why the node refused', async () => {
-    node.refusal = '2 of 3 nodes run: to go back, every one of them must';
+    node.refusal = '2 of 3 nodes are running, and a rollback needs all of them';
     const found = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await store());
     expect(found.exit).toBe(1);
-    expect(found.err).toContain('2 of 3 nodes run: to go back, every one of them must');
+    expect(found.err).toContain('2 of 3 nodes are running, and a rollback needs all of them');
   });
 
   test('reports a failed restore', async () => {
@@ -280,15 +285,15 @@ describe('e2d restore', () => {
     ];
     const found = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await store());
     expect(found.exit).toBe(1);
-    expect(found.err).toContain('The restore came to nothing: the store is');
+    expect(found.err).toContain('The restore failed: the store is');
   });
 
   test('reports an unknown snapshot or a missing backup store', async () => {
     const unknown = await e2d('restore', '1999', '--yes', '--lineage=l-1', await store());
     expect(unknown).toMatchObject({ exit: 2 });
-    expect(unknown.err).toContain('There is no snapshot "1999"');
+    expect(unknown.err).toContain('Snapshot "1999" was not found');
     node.status = { ...node.status, snapshots: null };
-    expect((await e2d('restore', 'latest')).err).toContain('No --snapshot-backup-url says');
+    expect((await e2d('restore', 'latest')).err).toContain('No backup store is configured');
   });
 });
 
@@ -306,15 +311,15 @@ describe('e2d recover', () => {
   test('is refused while quorum is held', async () => {
     const found = await e2d('recover');
     expect(found).toMatchObject({ exit: 1, out: '' });
-    expect(found.err).toContain('use "e2d restore ID"');
+    expect(found.err).toContain('run "e2d restore ID"');
   });
 
   test('--dry-run shows the remaining sources and sends no request', async () => {
     node.status = lost();
     const found = await e2d('recover', '--dry-run', await store());
     expect(found).toMatchObject({ exit: 0 });
-    expect(found.out).toMatch(/data of m1 \(this node\) is not proposed: it has no data/);
-    expect(found.out).toContain(`Proposed: ${record.id}`);
+    expect(found.out).toMatch(/Not recommended: .*data of m1 \(this node\) \(it has no data\)/);
+    expect(found.out).toContain(`Recommended: ${record.id}`);
     expect(node.orders).toEqual([]);
   });
 
@@ -322,7 +327,7 @@ describe('e2d recover', () => {
     const [, url = ''] = (await store()).split('=');
     node.status = lost(url);
     const seen = await e2d('recover', '--dry-run');
-    expect(seen.out).toContain(`Proposed: ${record.id}`);
+    expect(seen.out).toContain(`Recommended: ${record.id}`);
     node.status = lost();
     const blind = await e2d('recover', '--yes', '--lineage=l-1');
     expect(blind.exit).toBe(1);
@@ -333,8 +338,8 @@ describe('e2d recover', () => {
     node.status = lost(null, 'readable');
     const found = await e2d('recover', '--yes', '--lineage=l-1', await store());
     expect(found.exit).toBe(1);
-    expect(found.out).toContain('Nothing is proposed. How much data m1 and m2 have is not known.');
-    expect(found.err).toContain('it may be more than all that is known');
+    expect(found.out).toContain('Recommended: none. The latest revision on m1 and m2 is unknown.');
+    expect(found.err).toContain('may be newer than every known source');
     expect(node.orders).toEqual([]);
   });
 
@@ -345,15 +350,15 @@ describe('e2d recover', () => {
     expect(found).toMatchObject({ exit: 0 });
     const order = { kind: 'rebuild', snapshotId: record.id, lineage: 'l-1', ownRevision: 0 };
     expect(node.orders).toEqual([order]);
-    expect(found.out).toContain(`The cluster is built anew from ${record.id}, with m1`);
+    expect(found.out).toContain(`The cluster will be rebuilt from ${record.id}, with m1`);
   });
 
   test('lists sources without a backup store, and refuses local data that it cannot check', async () => {
     node.status = lost(null, 'readable');
     const found = await e2d('recover', '--source=this-node', '--yes', '--lineage=l-1');
     expect(found.exit).toBe(1);
-    expect(found.out).toContain('The store is not in this list: no --snapshot-backup-url is given');
-    expect(found.err).toContain('The data of this node cannot be taken: no answer');
+    expect(found.out).toContain('The backup store is not listed: --snapshot-backup-url is not set');
+    expect(found.err).toContain("Cannot use this node's data: no response");
     expect(node.orders).toEqual([]);
   });
 });
@@ -390,7 +395,7 @@ describe.each(['restore', 'recover'])('S27: the preflight of e2d %s', (command) 
   });
 
   test('detects a request that the node would refuse', async () => {
-    node.obstacle = 'this node is bound by plan p already';
+    node.obstacle = 'this node has already agreed to plan p';
     await expectBlocked(node.obstacle);
   });
 });
@@ -411,7 +416,7 @@ describe('e2d endpoints', () => {
     node.status = { ...degraded, members: [] };
     const found = await e2d('endpoints');
     expect(found).toMatchObject({ exit: 1, out: '' });
-    expect(found.err).toContain('No member of the cluster is known to serve clients now');
+    expect(found.err).toContain('No member is known to be serving clients');
   });
 });
 
@@ -431,12 +436,12 @@ describe('e2d metrics', () => {
     const found = await e2d('metrics', '--state-dir=nowhere');
     expect(found).toMatchObject({ exit: 0 });
     expect(found.out).toContain('\ne2d_up 0\n');
-    expect(found.err).toContain('No e2d runs with this state dir');
+    expect(found.err).toContain('e2d is not running with this state directory');
   });
 
   test('fails if the output file cannot be written', async () => {
     const found = await e2d('metrics', '--output=nowhere/e2d.prom');
     expect(found.exit).toBe(1);
-    expect(found.err).toContain('The metrics cannot be written to');
+    expect(found.err).toContain('Cannot write the metrics to');
   });
 });

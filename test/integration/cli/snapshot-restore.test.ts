@@ -72,12 +72,10 @@ describe('a manual restore of one node', () => {
     const before = JSON.parse(await readFile(join(node.dataDir, 'e2d/identity.json'), 'utf8'));
     const { exit, out, err } = await restore('latest', ...flags, ...store, '--yes');
     expect(exit).toBe(0);
-    expect(err).toMatch(/^lineage +\S+\ncontains +revision \d+, \d+ rows,/m);
-    expect(err).toMatch(/^there now +data of a member: it is moved aside \(S3\)$/m);
-    expect(err).toContain('is removed after seven days');
-    expect(err).toMatch(
-      new RegExp(`^this node was +n1, member ${before.memberId} of lineage`, 'm'),
-    );
+    expect(err).toMatch(/^lineage +\S+\nwill keep +revision \d+, \d+ rows,/m);
+    expect(err).toMatch(/^existing data +an etcd member; will be moved aside \(S3\)$/m);
+    expect(err).toContain('is deleted after seven days');
+    expect(err).toMatch(new RegExp(`^old identity +n1, member ${before.memberId} of lineage`, 'm'));
     const [aside = ''] = await node.movedAside();
     expect(out).toMatch(new RegExp(`^old data +${join(node.dataDir, aside)}$`, 'm'));
     const receipts = join(node.dataDir, 'e2d', 'receipts');
@@ -109,7 +107,9 @@ describe('a manual restore of one node', () => {
     await node.killE2d();
     const again = await restore('latest', ...flags, ...store, '--yes');
     expect(again).toMatchObject({ exit: 1, out: '' });
-    expect(again.err).toContain(`(process ${node.etcdPid}), so nothing was restored.`);
+    expect(again.err).toContain(
+      `Cannot restore: etcd is running on ${node.dataDir} (process ${node.etcdPid}).`,
+    );
     await node.killEtcd();
     const unasked = await restore('latest', ...flags, ...store);
     expect(unasked).toMatchObject({ exit: 2, out: '' });
@@ -207,7 +207,7 @@ describe('a manual restore of three nodes', () => {
     await first.stop();
     const refused = await restore(id, ...flagsOf(first, 3), ...store, '--yes');
     expect(refused).toMatchObject({ exit: 1, out: '' });
-    expect(refused.err).toMatch(/n2 and n3 serve the cluster that this node is a member of/);
+    expect(refused.err).toMatch(/n2 and n3 still serve this node's cluster/);
     expect(await first.movedAside()).toEqual([]);
     const drill = ['--data-dir', join(cluster.folder, 'drill'), ...store, '--yes'];
     expect(await restore(id, ...drill)).toMatchObject({ exit: 0 });
@@ -216,8 +216,10 @@ describe('a manual restore of three nodes', () => {
     const again = [id, ...flagsOf(first, 3), ...store, '--yes'];
     const unsaid = await restore(...again);
     expect(unsaid).toMatchObject({ exit: 2, out: '' });
-    expect(unsaid.err).toMatch(/^without +n[23] at \S+ and n[23] at \S+: they do not serve now/m);
-    expect(unsaid.err).toMatch(/^left behind +revisions? \d+/m);
+    expect(unsaid.err).toMatch(
+      /^left out +n[23] at \S+ and n[23] at \S+: they are not serving now/m,
+    );
+    expect(unsaid.err).toMatch(/^will discard +revisions? \d+/m);
     expect(unsaid.err).toContain(`--yes --lineage ${lineage}`);
     expect(await restore(...again, '--lineage', 'another')).toMatchObject({ exit: 1 });
     expect(await first.movedAside()).toEqual([]);
@@ -226,7 +228,7 @@ describe('a manual restore of three nodes', () => {
     for (const node of others) node.start();
     await Promise.all(others.map((node) => node.isSettled()));
     first.start();
-    await first.hasLogged(/a second cluster is not started/, 30_000);
+    await first.hasLogged(/Refusing to start a second cluster/, 30_000);
     expect(first.etcdPids).toEqual([]);
     await first.stop();
     await rename(join(first.dataDir, 'member'), join(cluster.folder, 'unwanted'));
@@ -240,11 +242,11 @@ describe('a manual restore of three nodes', () => {
     const wanted = ['--initial-cluster', members(), ...store, '--yes'];
     const { exit, err } = await restore('latest', ...flagsOf(first, 3), ...wanted);
     expect(exit).toBe(2);
-    expect(err).toMatch(/needs an --initial-cluster-token .* such as restored-[0-9a-f]{10}\./);
-    expect(err).toContain('"latest", or a time, may be another one on the next node');
+    expect(err).toMatch(/requires an --initial-cluster-token .* such as restored-[0-9a-f]{10}\./);
+    expect(err).toContain('"latest" or a time may select a different restore point on each node');
     const other = ['--initial-cluster', 'x=http://10.1.1.1:2380', ...store, '--yes'];
     const misfit = await restore('latest', ...flagsOf(first, 3), ...other);
-    expect(misfit.err).toContain('names 1 members, and -n is 3.');
-    expect(misfit.err).toContain('names no member at http://');
+    expect(misfit.err).toContain('lists 1 members, but -n is 3.');
+    expect(misfit.err).toContain("does not include this node's peer URL http://");
   });
 });

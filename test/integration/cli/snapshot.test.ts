@@ -60,8 +60,8 @@ describe('e2d snapshot save', () => {
     const { exit, out, err } = await callE2d('snapshot', 'save', ...own, ...store);
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
     const [id = ''] = await readdir(storeDir);
-    expect(out).toMatch(`Snapshot ${id} is in file://${storeDir}\n  revision `);
-    expect(out).toMatch(/ of lineage oak, .* as stored, in \d+\.\d s\n$/);
+    expect(out).toMatch(`Saved snapshot ${id} to file://${storeDir}\n  revision `);
+    expect(out).toMatch(/ of lineage oak, .* \(.* stored\), in \d+\.\d s\n$/);
   });
 
   test('creates a missing directory only if it is given with --to', async () => {
@@ -73,7 +73,7 @@ describe('e2d snapshot save', () => {
     expect(await readdir(to)).toHaveLength(1);
     expect(await callE2d('snapshot', 'save', ...own, ...missing)).toMatchObject({
       exit: 1,
-      err: expect.stringContaining('e2d does not make it'),
+      err: expect.stringContaining('e2d does not create it automatically'),
     });
   });
 
@@ -85,7 +85,7 @@ describe('e2d snapshot save', () => {
       const refused = await callE2d('snapshot', 'save', ...flags, ...store);
       expect(refused).toMatchObject({ exit: 1, out: '' });
       expect(refused.err).toMatch(
-        /has no record of e2d.*\(S6\)\.\nSave it as a file with --output/,
+        /has no e2d cluster record.*\(S6\)\.\nSave it to a file with --output/,
       );
       expect(await readdir(storeDir)).toEqual([]);
       const output = join(folder, 'unknown.db');
@@ -101,7 +101,7 @@ describe('e2d snapshot save', () => {
     const flags = ['--host', '127.0.0.1', '--client-addr', '127.0.0.1:1'];
     const { exit, err } = await callE2d('snapshot', 'save', ...flags, ...store);
     expect(exit).toBe(1);
-    expect(err).toMatch(/^e2d: etcd did not do what it was asked \(unavailable\)/);
+    expect(err).toMatch(/^e2d: The etcd request failed \(unavailable\)/);
   });
 
   test('writes plain and compressed files that standard tools can read', async () => {
@@ -146,15 +146,17 @@ describe('a stored snapshot', () => {
     await writeFile(join(storeDir, '2020-01-01T00:00:00Z-000001', '_etcd_backup.meta'), '{}');
     const listed = await callE2d('snapshot', 'list', ...store);
     expect(listed.exit).toBe(0);
-    expect(listed.out).toMatch(/^ID +TAKEN +AGE +REVISION +SIZE +LINEAGE +ETCD +PROVEN +ENC/);
+    expect(listed.out).toMatch(/^ID +TAKEN +AGE +REVISION +SIZE +LINEAGE +ETCD +TESTED +ENC/);
     expect(listed.out).toMatch(new RegExp(`^${id} .* ${revision} .* oak .* - +no +request$`, 'm'));
-    expect(listed.err).toMatch(/^Warning: Snapshot 2020-01-01T00:00:00Z-000001 is left out/);
+    expect(listed.err).toMatch(/^Warning: Ignoring snapshot 2020-01-01T00:00:00Z-000001: /);
     const data = ['--data-dir', join(folder, 'no-node')];
     const shown = await callE2d('snapshot', 'show', 'latest', ...store, ...data);
     expect(shown).toMatchObject({ exit: 0, err: listed.err });
     expect(shown.out).toMatch(new RegExp(`^id +${id}$`, 'm'));
     expect(shown.out).toMatch(/^hash of keys +\d+ at revision/m);
-    expect(shown.out).toMatch(/^restored\? +Yes, before all others\. It is of lineage oak/m);
+    expect(shown.out).toMatch(
+      /^auto-restore +Yes, this is the first choice\. It belongs to .*lineage oak/m,
+    );
   });
 
   test('can be downloaded as a file for etcdutl, or as stored', async () => {
@@ -200,7 +202,7 @@ describe('a stored snapshot', () => {
     const flags = ['--restore', '--work-dir', workDir, ...store];
     const { exit, out } = await callE2d('snapshot', 'verify', ...flags);
     expect(exit).toBe(0);
-    expect(out).toMatch(new RegExp(`^ok +${id} \\(\\d+\\.\\d s\\) .* is the one recorded\\.\n$`));
+    expect(out).toMatch(new RegExp(`^ok +${id} \\(\\d+\\.\\d s\\) .* the hash .* matches\\.\n$`));
     expect(await readdir(workDir)).toEqual([]);
     expect(await readdir(join(storeDir, id))).toContainEqual(expect.stringMatching(/^e2d\.proof-/));
     const { entries } = await askE2d('snapshot', 'list', ...store);
@@ -216,12 +218,15 @@ describe('a stored snapshot', () => {
     const get = ['snapshot', 'get', id, '--output', file, ...store];
     expect(await callE2d(...get)).toMatchObject({
       exit: 1,
-      err: expect.stringContaining('no key was given'),
+      err: expect.stringContaining('no key was provided'),
     });
     expect(await callE2d(...get, ...withKey)).toMatchObject({ exit: 0 });
     const inTheClear = await callE2d('snapshot', 'save', ...own, ...store);
     expect(inTheClear).toMatchObject({ exit: 1, out: '' });
-    expect(inTheClear.err).toContain(`are encrypted, such as ${id}, and this one would not be`);
+    expect(inTheClear.err).toContain(
+      `Refusing to store an unencrypted snapshot: this cluster's snapshots, such as ${id}, ` +
+        'are encrypted',
+    );
     expect(await readdir(storeDir)).toEqual([id]);
   });
 });
@@ -232,10 +237,10 @@ describe('removing snapshots', () => {
     const keepOne = ['--snapshot-keep-count', '1'];
     const dry = await callE2d('snapshot', 'prune', '--dry-run', ...own, ...store, ...keepOne);
     expect(dry.exit).toBe(0);
-    expect(dry.out.match(/ would go +There are 1 newer ones/g)).toHaveLength(2);
+    expect(dry.out.match(/ would remove +Only the newest 1 snapshots are kept/g)).toHaveLength(2);
     expect(await readdir(storeDir)).toHaveLength(3);
     const foreign = ['prune', '--lineage', 'fir', ...store, ...keepOne];
-    expect((await callE2d('snapshot', ...foreign)).out).toContain('no snapshot of lineage fir');
+    expect((await callE2d('snapshot', ...foreign)).out).toContain('no snapshots of lineage fir');
     expect(await readdir(storeDir)).toHaveLength(3);
     const pruned = await askE2d('snapshot', 'prune', ...own, ...store, ...keepOne);
     expect(pruned).toMatchObject({ lineage, dryRun: false, failed: [] });
@@ -251,10 +256,14 @@ describe('removing snapshots', () => {
     const [best = '', other = ''] = listed;
     const unasked = await callE2d('snapshot', 'delete', other, ...store);
     expect(unasked).toMatchObject({ exit: 2, out: '' });
-    expect(unasked.err).toMatch(/To be removed from file:.*, for good:\n.*\n.*no terminal/);
+    expect(unasked.err).toMatch(
+      /Will be permanently removed from file:.*:\n.*\n.*without a terminal/,
+    );
     const refused = await callE2d('snapshot', 'delete', other, best, '--yes', ...store);
     expect(refused).toMatchObject({ exit: 1, out: '' });
-    expect(refused.err).toContain(`for ${best} stays (S6): It is the newest of its lineage.`);
+    expect(refused.err).toContain(
+      `because ${best} must be kept (S6): Newest snapshot of its lineage.`,
+    );
     expect(await readdir(storeDir)).toHaveLength(ids.length);
     const gone = await callE2d('snapshot', 'delete', other, '--yes', ...store);
     expect(gone).toEqual({ exit: 0, out: `removed ${other}\n`, err: '' });
@@ -265,12 +274,12 @@ describe('removing snapshots', () => {
 
 describe('bad usage', () => {
   test.each([
-    [['list'], /^e2d: No --snapshot-backup-url says where the snapshots are\.\n/],
-    [['get', 'latest', '--snapshot-backup-url', 'file:///x'], /^e2d: --output FILE is needed/],
-    [['save', '--to', 'file:///x', '--output', 'y'], /^e2d: Give one of --to and --output/],
-    [['save', '--max-backups', '2'], /^e2d: --max-backups needs --output FOLDER/],
-    [['verify', 'x', '--all'], /^e2d: Give an ID or --all/],
-    [['delete', 'latest', '--yes'], /^e2d: "latest" may be another one by now/],
+    [['list'], /^e2d: No backup store is configured\.\n/],
+    [['get', 'latest', '--snapshot-backup-url', 'file:///x'], /^e2d: --output FILE is required/],
+    [['save', '--to', 'file:///x', '--output', 'y'], /^e2d: Pass --to or --output, not both/],
+    [['save', '--max-backups', '2'], /^e2d: --max-backups requires --output DIRECTORY/],
+    [['verify', 'x', '--all'], /^e2d: Pass a snapshot ID or --all, not both/],
+    [['delete', 'latest', '--yes'], /^e2d: Cannot delete "latest", because it can change/],
     [['restore', './nothing', '--etcd-version', '9'], /^e2d: --etcd-version "9" must be/],
   ])('%j exits with 2', async (args, said) => {
     const { exit, err, out } = await callE2d('snapshot', ...args);

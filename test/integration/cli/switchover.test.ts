@@ -35,10 +35,14 @@ test('leadership moves to the named member, and no acknowledged write is lost', 
   const done = await callE2d(...order);
   expect(done).toMatchObject({ exit: 0, err: '' });
   expect(done.out).toContain(
-    `${leader.name} leads, and ${name} is to take over.\nDone: ${name} leads.`,
+    `Transferring leadership from ${leader.name} to ${name}.\nDone: ${name} is the leader.`,
   );
   expect(await cluster.leader()).toBe(follower);
-  expect(await callE2d(...order)).toEqual({ exit: 0, out: `${name} leads already.\n`, err: '' });
+  expect(await callE2d(...order)).toEqual({
+    exit: 0,
+    out: `${name} is already the leader.\n`,
+    err: '',
+  });
 
   await writer.hasWritten(50);
   for (const { gateway } of cluster.nodes) await writer.assertAllAcknowledged(gateway);
@@ -51,7 +55,7 @@ test('without --to another voter takes over, and an unknown name is refused', as
   expect((await cluster.leader()).name).toBe(now);
   const refused = await callE2d('switchover', '--to', 'n9', ...flagsOf(leader));
   expect(refused).toMatchObject({ exit: 2, out: '' });
-  expect(refused.err).toMatch(/no member "n9", only n1, n2, n3\.\nName one of them/);
+  expect(refused.err).toMatch(/no member "n9"\. Its members are n1, n2, n3\.\nChoose one of them/);
 });
 
 test('the remote admin API of a follower serves cluster commands and switchover', async () => {
@@ -67,7 +71,7 @@ test('the remote admin API of a follower serves cluster commands and switchover'
   expect(await askE2d('cluster', 'show', ...afar)).toMatchObject({ members: ['n1', 'n2', 'n3'] });
   const paused = await callE2d('cluster', 'pause', '--for', '1m', '--why', 'a test', ...afar);
   expect(paused).toMatchObject({ exit: 0, err: '' });
-  expect(paused.out).toContain(`until "e2d cluster resume --endpoint ${host} --ca-cert `);
+  expect(paused.out).toContain(`until you run "e2d cluster resume --endpoint ${host} --ca-cert `);
   expect(await callE2d('cluster', 'resume', ...afar)).toMatchObject({ exit: 0 });
   const before = (await cluster.leader()).name;
   expect(await askE2d('switchover', ...afar)).toMatchObject({ from: before });

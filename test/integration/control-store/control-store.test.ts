@@ -62,7 +62,9 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     );
 
   test('ignores a command that is older than the cluster', async () => {
-    await answered(/for 2019, was answered: nothing was done, for it is older than lineage/);
+    await answered(
+      /\(backup 2019\): ignored, because the command is older than the cluster's lineage/,
+    );
     // The node writes the answer first, and then removes the command.
     await expect.poll(async () => (await ctl('list-commands')).out).not.toContain('restore_backup');
   });
@@ -115,7 +117,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     const backup = out.trim().split('\n').at(-1) ?? '';
     await node.gateway.put('late', '1', 30_000);
     await ctl('restore-backup', backup);
-    await answered(/the cluster is alive, and would lose what lineage/);
+    await answered(/the cluster is running, and the restore would discard the writes of lineage/);
     expect(await node.gateway.list('late')).toHaveLength(1);
     const { lineage } = (await node.report()).cluster;
     await ctl('--lineage', String(lineage), 'restore-backup', backup);
@@ -139,6 +141,6 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     await ctl('restore-backup', out.trim().split('\n').at(-1) ?? '');
     await node.isSettled();
     expect(await node.gateway.list('kept')).toHaveLength(1);
-    await answered(/was answered: the cluster was restored from it/);
+    await answered(/Response to the last command .*: the cluster was restored from this backup/);
   });
 });

@@ -94,7 +94,7 @@ describe('the control socket', () => {
     const again = await serveControl(socketPath, {});
     const next = await readFile(join(folder, 'control.token'), 'utf8');
     expect(next.trim()).not.toBe(token);
-    expect(await askFor('greet')).toContain('does not show the token');
+    expect(await askFor('greet')).toContain('the control token is missing or wrong');
     await again.close();
     await expect(stat(join(folder, 'control.token'))).rejects.toThrow('ENOENT');
   });
@@ -109,7 +109,7 @@ describe('the control socket', () => {
         method: 'fail',
         parameters: { order },
         isOrder: true,
-        refusal: 'the request cannot be served (not today)',
+        refusal: 'the request could not be processed (not today)',
       },
       { caller: { kind: 'local' }, method: 'greet', parameters: {}, isOrder: true, refusal: null },
     ]);
@@ -121,8 +121,8 @@ describe('the control socket', () => {
   });
 
   test.each([
-    ['no JSON', 'hello\n', 'cannot be served'],
-    ['no method', '{}\n', 'cannot be served'],
+    ['no JSON', 'hello\n', 'could not be processed'],
+    ['no method', '{}\n', 'could not be processed'],
   ])('refuses a request with %s and says why', async (_, request, sentence) => {
     expect(await ask(request)).toContain(sentence);
   });

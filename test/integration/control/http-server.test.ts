@@ -46,7 +46,7 @@ test('serves health routes for load balancers and probes, and metrics for Promet
   expect((await ask('/metrics?x=1')).text).toMatch(/^e2d_quorum{state="held",.*} 1$/m);
   expect(await ask('/readyz')).toMatchObject({ status: 200 });
   expect(await ask('/member')).toMatchObject({ status: 200 });
-  expect(await ask('/leader')).toEqual({ status: 503, text: 'm2 leads\n' });
+  expect(await ask('/leader')).toEqual({ status: 503, text: 'm2 is the leader\n' });
   expect((await ask('/readyz', 'HEAD')).text).toBe('');
   expect((await ask('/readyz', 'POST')).status).toBe(405);
   expect((await ask('/')).text).toMatch(/^GET one of \/metrics, /);

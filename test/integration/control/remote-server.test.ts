@@ -111,7 +111,9 @@ describe('the remote admin API', () => {
     expect(await askFor(port, 'inspect', shown(viewer))).toBe('{"result":"all of it"}\n');
     for (const method of ['restore', 'anything', 'toString']) {
       const { error } = JSON.parse(await askFor(port, method, shown(viewer)));
-      expect(error.message).toBe(`"${method}" takes the role of an operator, and vera is a viewer`);
+      expect(error.message).toBe(
+        `"${method}" requires the operator role, but vera has the viewer role`,
+      );
       expect(error.remedy).toContain('e2d:operators');
       expect(error.code).toBe('E2D_CONTROL_DENIED');
     }
@@ -150,17 +152,17 @@ describe('the remote admin API', () => {
     const port = await start();
     const nobody = person('O=e2d:operators\nnobody', organizations);
     const { error } = JSON.parse(await askFor(port, 'status', shown(nobody)));
-    expect(error.message).toContain('gives no role');
+    expect(error.message).toContain('grants no role');
     expect(error.message).not.toContain('\n');
     expect(error.remedy).toMatch(/e2d:viewers .*e2d:operators/);
     expect(asked).toEqual([]);
   });
 
   test.each([
-    ['no certificate', {}, /no client certificate was shown/],
-    ['one of another authority', shown(foreign()), /is not accepted \(/],
-    ['one that has run out', shown(expired()), /is not accepted \(CERT_HAS_EXPIRED\)/],
-    ['one for servers', shown(serverOnly()), /is not accepted \(/],
+    ['no certificate', {}, /no client certificate was presented/],
+    ['one of another authority', shown(foreign()), /was rejected \(/],
+    ['one that has run out', shown(expired()), /was rejected \(CERT_HAS_EXPIRED\)/],
+    ['one for servers', shown(serverOnly()), /was rejected \(/],
   ])('refuses a bad client certificate: %s', async (_, more: ConnectionOptions, sentence) => {
     const port = await start();
     const answer = await askFor(port, 'status', more);
@@ -190,7 +192,7 @@ describe('the remote admin API', () => {
     socket.end('GET / HTTP/1.1\r\n\r\n');
     await new Promise((resolve) => socket.resume().on('close', resolve));
     await waitUntil(() => turnedAway.length > 0, { what: 'it is told', withinMs: 5_000 });
-    expect(turnedAway[0]).toMatch(/^No TLS with 127\.0\.0\.1: .*http request.*\.$/);
+    expect(turnedAway[0]).toMatch(/^TLS handshake with 127\.0\.0\.1 failed: .*http request.*\.$/);
   });
 
   test('does not accept a resumed TLS session in place of a certificate', async () => {
@@ -230,7 +232,9 @@ describe('the remote admin API', () => {
     await writeFile(files.certFile, 'no certificate');
     // Between the two file writes, the server may also have reported a mismatched pair.
     const told = () =>
-      troubles.some((one) => /keeps its former certificate: .*server\.crt .*no cert/.test(one));
+      troubles.some((one) =>
+        /keeps using its previous certificate: .*server\.crt .*no cert/.test(one),
+      );
     await waitUntil(told, { what: 'the trouble is told', withinMs: 10_000 });
     expect(await serialOf()).toBe(renewed);
     expect(await askFor(port, 'status', shown(viewer))).toContain('well');

@@ -166,9 +166,14 @@ test('reports an instance that is in no group or lacks permission', async () => 
         <RequestID>1</RequestID></Response>`,
     }),
   });
-  await expect(byAutoScalingGroup()(bounds())).rejects.toThrow('i-1 is in no auto-scaling group');
+  await expect(byAutoScalingGroup()(bounds())).rejects.toThrow(
+    'i-1 is not in an Auto Scaling group',
+  );
   const refusal = await byTags('role=etcd')(bounds()).catch((error: unknown) => error);
-  expect(refusal).toMatchObject({ code: 'E2D_DISCOVERY', remedy: expect.stringMatching(/^Let /) });
+  expect(refusal).toMatchObject({
+    code: 'E2D_DISCOVERY',
+    remedy: expect.stringMatching(/^Allow /),
+  });
   // S20: error messages from a service can contain anything, so e2d does not repeat them.
   expect(inspect(refusal)).toContain('403 UnauthorizedOperation');
   expect(inspect(refusal)).not.toContain('perform this operation');
@@ -259,7 +264,7 @@ describe('discovery logs a clear error and retries after', () => {
   const isOver = async ({ told, watch }: ReturnType<typeof follow>, sentence: RegExp) => {
     await expect.poll(() => told.length).toBeGreaterThan(0);
     expect(told[0]).toMatch(sentence);
-    await expect.poll(() => told.at(-1)).toMatch(/finds 10\.0\.0\.1:7980/);
+    await expect.poll(() => told.at(-1)).toMatch(/found 10\.0\.0\.1:7980/);
     expect(watch.warnings()).toEqual([]);
   };
 
@@ -272,9 +277,9 @@ describe('discovery logs a clear error and retries after', () => {
     [
       'expired credentials',
       refused(400, 'RequestExpired', 'Request has expired.'),
-      /Renew the AWS credentials/,
+      /Renew e2d's AWS credentials/,
     ],
-    ['a missing tag', { body: instances([]) }, /^ec2-tags finds nobody\.$/],
+    ['a missing tag', { body: instances([]) }, /^ec2-tags found no peers\.$/],
   ])('%s', async (_, answer, sentence) => {
     let asked = 0;
     // The SDK itself makes three attempts when it is throttled.
@@ -302,7 +307,7 @@ describe('discovery logs a clear error and retries after', () => {
     const following = follow('ec2-tags');
     await expect.poll(() => following.told.length).toBe(1);
     isOn = true;
-    await isOver(following, /metadata service .* is switched off \(.* 403\)$/);
+    await isOver(following, /metadata service is unreachable or disabled \(HTTP 403\)$/);
   });
 });
 

@@ -87,7 +87,7 @@ test('finds Google Cloud instances in all zones, and fails if a zone is unreacha
   const find = byInstanceLabels('role=etcd,db', { metadata: url, compute: url });
   expect(await find(bounds())).toEqual(['10.1.0.2', '10.1.0.3']);
   silent = { 'zones/d': { warning: { code: 'UNREACHABLE', message: 'Zone is unreachable.' } } };
-  await expect(find(bounds())).rejects.toThrow('cannot tell of the instances in zones/d');
+  await expect(find(bounds())).rejects.toThrow('cannot list the instances in zones/d');
 });
 
 test('finds Azure machines by the tags of their network interfaces', async () => {
@@ -119,8 +119,8 @@ test('a malformed response and a 429 are errors', async () => {
   const answers: Answer[] = [{ body: { servers: 'none' } }, { status: 429, body: {} }];
   const url = await serve(() => answers.shift() ?? { body: {} });
   const find = byServerLabels('role=etcd', 't0ken', url);
-  await expect(find(bounds())).rejects.toThrow('something else than it documents');
-  await expect(find(bounds())).rejects.toThrow('answers 429');
+  await expect(find(bounds())).rejects.toThrow('returned an unexpected response');
+  await expect(find(bounds())).rejects.toThrow('returned HTTP 429');
 });
 
 test('Azure ignores case in tag names, but not in tag values', async () => {
@@ -162,7 +162,7 @@ test('a Google instance without a service account gets a remedy', async () => {
 test.for([
   [{ errors: [{ domain: 'usageLimits', reason: 'rateLimitExceeded' }] }, /rate limit.* retries/],
   [{ details: [{ links: [] }, { reason: 'RATE_LIMIT_EXCEEDED' }] }, /rate limit.* retries/],
-  [{ errors: [{ domain: 'global', reason: 'forbidden' }] }, /403\. Give .* Compute Viewer/],
+  [{ errors: [{ domain: 'global', reason: 'forbidden' }] }, /403\. Grant the Compute Viewer role/],
 ] as const)('a 403 from Compute Engine is explained by its reason: %j', async ([error, text]) => {
   const url = await serve(({ pathname }) =>
     pathname.startsWith('/computeMetadata/')
@@ -186,7 +186,7 @@ test.for([429, 503])('no request is sent before the Retry-After of a %i', async 
   const answers: Answer[] = [{ status, headers: { 'retry-after': '120' }, body: {} }, noServers];
   const url = await serve(() => answers.shift() ?? { body: {} });
   const find = () => byServerLabels('role=etcd', 't0ken', url)(bounds());
-  await expect(find()).rejects.toThrow(`answers ${status}`);
+  await expect(find()).rejects.toThrow(`returned HTTP ${status}`);
   vi.advanceTimersByTime(119_000);
   await expect(find()).rejects.toThrow('Retry-After');
   expect(answers).toHaveLength(1);

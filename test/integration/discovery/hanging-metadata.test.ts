@@ -25,6 +25,6 @@ test('a hanging metadata service blocks neither a node with data nor the shutdow
   mkdirSync(join(other.dataDir, 'member'), { recursive: true });
   other.start(...discovery);
   const answer = () => other.report().catch(({ message }: Error) => message);
-  await expect.poll(answer).toMatch(/its cloud is to say/);
+  await expect.poll(answer).toMatch(/looking up this machine in the cloud API/);
   expect(await other.stop(15_000)).toMatchObject({ code: 0 });
 });

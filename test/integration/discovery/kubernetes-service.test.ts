@@ -99,7 +99,7 @@ test('updates an Endpoints object if one already exists', async () => {
 test('leaves a Service with a pod selector unchanged, and names a missing permission', async () => {
   const selector = { app: 'etcd' };
   server.put(`${core}/services/etcd`, { metadata: { name: 'etcd' }, spec: { selector } });
-  await expect(keep(n1).kept).rejects.toThrow('by a selector of pods');
+  await expect(keep(n1).kept).rejects.toThrow('because it has a pod selector');
   writeFileSync(join(accountDir, 'token'), 'another');
   await expect(keep(n1).kept).rejects.toMatchObject({
     remedy: expect.stringContaining('change services, endpoints and endpointslices in kube-system'),
@@ -133,10 +133,10 @@ test('leaves the slice of another lineage unchanged, unless that lineage is an a
   const elsewhere = { ...n2, clientUrl: 'https://10.0.0.2:3379' };
   await expect(keepFor({ lineage: 'l9', ancestors: [] }, elsewhere).kept).rejects.toMatchObject({
     code: 'E2D_KUBERNETES_SERVICE',
-    message: expect.stringContaining('another cluster, of lineage l1'),
+    message: expect.stringContaining('another cluster (lineage l1)'),
   });
   expect(server.changes).toEqual([]);
   keepFor({ lineage: 'l2', ancestors: ['l1'] }, n1);
   await waitUntil(() => server.changes.length === 1, soon);
-  await expect(keep(n1).kept).rejects.toThrow('of lineage l2');
+  await expect(keep(n1).kept).rejects.toThrow('(lineage l2)');
 });

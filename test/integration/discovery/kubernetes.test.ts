@@ -68,7 +68,7 @@ test('finds pods by label from inside a pod, including unready and terminating o
   expect(await byPodLabels('app=etcd,namespace=other', place)(bounds())).toEqual(['10.3.1.2']);
   const stranger = { env, accountDir: accountDir('another') };
   await expect(byPodLabels('app=etcd', stranger)(bounds())).rejects.toMatchObject({
-    remedy: 'Give the service account of this pod a role that may list pods.',
+    remedy: "Give this pod's service account a role that can list pods.",
   });
 });
 
@@ -108,7 +108,7 @@ users: [{ name: u, user: { token: a-token } }]
   expect(inspect(refused)).not.toContain('SECRET');
   const nowhere = { env: { KUBECONFIG: join(folder, 'none') }, accountDir: '/none' };
   await expect(byEndpoints('etcd', nowhere)(bounds())).rejects.toThrow(
-    'No Kubernetes API is known',
+    'Cannot find the Kubernetes API',
   );
 });
 
@@ -136,7 +136,9 @@ users: [{ name: u, user: { token: ${token}, tokenFile: token } }]
 
 test('nodes find each other through a shared directory, and an entry expires after a week', async () => {
   const share = join(folder, 'share');
-  await expect(byFolder(share, '10.0.0.1:7980')(bounds())).rejects.toThrow('there is no folder');
+  await expect(byFolder(share, '10.0.0.1:7980')(bounds())).rejects.toThrow(
+    'does not exist: create it, or mount the share',
+  );
   mkdirSync(share);
   expect(await byFolder(share, '10.0.0.1:7980')(bounds())).toEqual(['10.0.0.1:7980']);
   const another = byFolder(share, '[fd00::2]:7980');

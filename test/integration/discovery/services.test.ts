@@ -60,7 +60,7 @@ test('without a tag, finds droplets by this droplet’s own tags that start with
   const find = byDropletTags('', 'dop_v1_x', { metadata: url, api: url });
   expect(await find(bounds())).toEqual(['10.0.0.1']);
   own = [];
-  await expect(find(bounds())).rejects.toThrow('no tag that begins with e2d');
+  await expect(find(bounds())).rejects.toThrow('no tag that starts with e2d');
 });
 
 test('resolves a DNS name to its addresses', async () => {
@@ -74,7 +74,7 @@ test('three nodes without bootstrap addresses find each other once discovery lis
   const list = join(cluster.folder, 'addresses');
   const flags = ['--peer-discovery', `exec:cat ${list}`];
   for (const node of cluster.nodes) node.start(...flags);
-  await cluster.node(0).hasLogged(/exec cannot tell where the others are/, 20_000);
+  await cluster.node(0).hasLogged(/--peer-discovery exec failed/, 20_000);
   writeFileSync(list, cluster.nodes.map(({ host }) => host).join('\n'));
   await cluster.isHealthy();
 });

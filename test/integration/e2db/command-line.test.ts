@@ -57,7 +57,7 @@ test('lists tables with their row counts, columns and indexes', async () => {
   ]);
   const asked = JSON.parse((await call('tables', 'shop', '--json')).out);
   expect(asked).toMatchObject([{ name: 'people', rows: 2, key: 'id' }]);
-  expect((await call('tables', 'nobody')).out).toContain('keeps no tables');
+  expect((await call('tables', 'nobody')).out).toContain('has no tables');
 });
 
 test('shows and exports rows without revealing encrypted values', async () => {
@@ -67,7 +67,7 @@ test('shows and exports rows without revealing encrypted values', async () => {
   expect(out).not.toMatch(/Bob|secret/);
   expect(err).toBe('');
   const first = await call('rows', 'shop', 'people', '--limit', '1');
-  expect(first.err).toBe('1 of 2 rows; --limit shows more.\n');
+  expect(first.err).toBe('Showing 1 of 2 rows. Raise --limit to see more.\n');
   const exported = (await call('export', 'shop', 'people')).out.trimEnd().split('\n');
   expect(exported.map((line) => JSON.parse(line))).toEqual([
     {
@@ -102,7 +102,7 @@ test.each([
   [['rows', 'shop', 'nothing'], 'There is no table nothing in the namespace shop.'],
   [['rows', 'shop', 'people', '--where', 'pin=secret'], 'people.pin is encrypted'],
   [['rows', 'shop', 'people', '--where', 'nose=x'], 'has no column nose'],
-  [['rows', 'shop', 'people', '--where', 'id=x'], 'must be a whole number'],
+  [['rows', 'shop', 'people', '--where', 'id=x'], 'must be an integer'],
   [['rows', 'shop', 'people', '--where', 'id'], 'COLUMN=VALUE'],
   [['rows', 'shop', 'people', '--order-by', 'pin'], 'it is encrypted'],
 ])('refuses %j with a clear message', async (args, sentence) => {

@@ -70,7 +70,7 @@ describe('encrypted columns', () => {
     expect(await db.patients.find({ ward, name: 'Ada' }).count()).toBe(2);
     expect(db.patients.find({ ward, name: startsWith('A') }).explain()).toContain('ward+name');
     const again = db.patients.insert({ ...ada, id: 'c' });
-    await expect(again).rejects.toThrow('patients has a row with that email already.');
+    await expect(again).rejects.toThrow('patients already has a row with the same email.');
     await expect(db.patients.find({ ward: above(1) }).all()).rejects.toThrow('ward is encrypted');
     await expect(db.patients.find({ email: startsWith('a') }).all()).rejects.toThrow('encrypted');
     await expect(
@@ -79,7 +79,7 @@ describe('encrypted columns', () => {
         .orderBy('ward' as never)
         .all(),
     ).rejects.toThrow('it is encrypted');
-    expect(() => table({ id: text().primary().encrypted() })).toThrow('neither encrypted');
+    expect(() => table({ id: text().primary().encrypted() })).toThrow('cannot be encrypted');
   });
 
   test('detect a value that was modified or moved from another row or column', async () => {
@@ -119,8 +119,8 @@ describe('encrypted columns', () => {
     expect(await db.encryptAnew()).toBe(0);
     const later = await openPatients(space, { use: 'k2', keys: { k2 } });
     expect(await later.patients.find({ email: ada.email }).all()).toEqual([ada]);
-    await expect(old.patients.get('a')).rejects.toThrow('key k2 was not given');
-    await expect(openPatients(space, first)).rejects.toThrow('key k2 was not given');
+    await expect(old.patients.get('a')).rejects.toThrow('key k2 was not provided');
+    await expect(openPatients(space, first)).rejects.toThrow('key k2 was not provided');
   });
 
   test('are also rotated in large tables that the program does not declare', async () => {
@@ -142,8 +142,10 @@ describe('encrypted columns', () => {
 
   test('require a 32-byte key', async () => {
     const none = open({ etcd: url(), namespace: namespace(), tables: { patients } });
-    await expect(none).rejects.toThrow('patients.email is encrypted, and no keys were given.');
+    await expect(none).rejects.toThrow(
+      'patients.email is encrypted, but no encryption keys were provided.',
+    );
     const short = { use: 'k', keys: { k: new Uint8Array(16) } };
-    await expect(openPatients(namespace(), short)).rejects.toThrow('must have 32 bytes');
+    await expect(openPatients(namespace(), short)).rejects.toThrow('must be 32 bytes long');
   });
 });

@@ -90,7 +90,7 @@ test.each([
 ])('a write that reached the quota and %s', async (_, isApplied) => {
   const overQuota = new E2dbError(
     'etcd',
-    'etcd refuses: etcdserver: mvcc: database space exceeded',
+    'etcd rejected the request: etcdserver: mvcc: database space exceeded',
   );
   const db = await openPeople(namespace(), async (request, next) => {
     if (!isRow(request)) return next();
@@ -240,7 +240,7 @@ describe('a transaction that has read a range', () => {
         await t.people.delete(id);
         return t.people.get(id);
       });
-    await expect(insertAndDelete(1)).rejects.toThrow('people has a row with the id 1 already.');
+    await expect(insertAndDelete(1)).rejects.toThrow('people already has a row with the id 1.');
     expect(await insertAndDelete(2)).toBeUndefined();
     expect(await db.people.find().all()).toEqual([{ id: 1, ...ada }]);
   });
@@ -248,7 +248,7 @@ describe('a transaction that has read a range', () => {
   test('refuses calls after it has finished', async () => {
     const db = await openPeople(namespace());
     const late = await db.tx(async (t) => ({ insert: () => t.people.insert(ada) }));
-    await expect(late.insert()).rejects.toThrow('was it not awaited?');
+    await expect(late.insert()).rejects.toThrow('Check for a missing await');
   });
 
   test('ignores writes outside the range, and fails after repeated conflicts', async () => {

@@ -50,7 +50,9 @@ describe('a table with a new schema version', () => {
     await expectWhole(url(), space, { people: second });
     await expect(old.people.get(1)).rejects.toThrow('is at version 2');
     await expect(old.people.insert({ name: 'x' })).rejects.toMatchObject({ code: 'schema' });
-    await expect(openWith(space, { people })).rejects.toThrow('this program knows version 1');
+    await expect(openWith(space, { people })).rejects.toThrow(
+      'this program declares the older version 1',
+    );
     await expect.poll(() => watched).toEqual(['schema']);
   });
 
@@ -162,7 +164,7 @@ test('a schema change without a new version is refused, and other tables are not
   const space = namespace();
   const db = await openWith(space, { people });
   const changed = table({ id: serial(), name: text().index() });
-  await expect(openWith(space, { people: changed })).rejects.toThrow('Count the version up');
+  await expect(openWith(space, { people: changed })).rejects.toThrow('Increase the version');
   const other = await openWith(space, { orders: table({ id: serial(), of: integer() }) });
   await other.orders.insert({ of: 1 });
   expect(await db.people.insert({ name: 'x' })).toEqual({ id: 1, name: 'x' });
@@ -193,20 +195,26 @@ test.each(['the same', 'another'])(
 test.each([
   ['a table without a key', () => table({ name: text() }), 'one primary key'],
   ['two keys', () => table({ id: serial(), name: text().primary() }), 'this one has 2'],
-  ['a name', () => table({ id: serial(), 'a b': text() }), 'cannot be called "a b"'],
+  ['a name', () => table({ id: serial(), 'a b': text() }), '"a b" is not a valid column name'],
   [
     'an index that is there twice',
     () => table({ id: serial(), name: text().index() }, { indexes: [['name']] }),
     'name is declared twice',
   ],
-  ['an unknown index', () => table({ id: serial() }, { indexes: [['x' as 'id']] }), 'not there'],
+  [
+    'an unknown index',
+    () => table({ id: serial() }, { indexes: [['x' as 'id']] }),
+    'does not exist',
+  ],
 ])('an invalid declaration is refused: %s', (_, declare, sentence) => {
   expect(declare).toThrow(sentence);
 });
 
 test('reserved table names and unsafe namespaces are refused', async () => {
   const tables = { tx: people };
-  await expect(openWith(namespace(), tables)).rejects.toThrow('a method of the database');
+  await expect(openWith(namespace(), tables)).rejects.toThrow(
+    'the database has a method with that name',
+  );
   for (const name of ['', 'a/b', '../x']) {
     await expect(openWith(name, { people })).rejects.toMatchObject({ code: 'refused' });
   }

@@ -74,7 +74,7 @@ describe('a table of roles', () => {
     await db.roles.update(2, { note: 'x' });
     expect(idsOf(await db.roles.find({ note: 'x' }).all())).toEqual([2]);
     expect(db.roles.find({ note: 'x' }).explain()).toBe(
-      'reads all rows of roles, leaves out rows that do not pass the filter',
+      'reads all rows of roles, skips rows that do not match the filter',
     );
     expect(db.roles.find(administrators).explain()).toBe('reads roles by the index description');
     expect(() => db.roles.find({ nose: 'x' } as object).explain()).toThrow('no column nose');
@@ -96,7 +96,7 @@ describe('a table of roles', () => {
     const more = { ...user, name: 'x', nose: 1 };
     await expect(db.roles.insert(more)).rejects.toThrow('no column nose');
     const wrong = { ...user, name: 5 as never };
-    await expect(db.roles.insert(wrong)).rejects.toThrow('roles.name must be a text.');
+    await expect(db.roles.insert(wrong)).rejects.toThrow('roles.name must be a string.');
   });
 
   test('finds an updated row only by its new value, and keeps its other columns', async () => {
@@ -162,7 +162,7 @@ describe('bugs of the first e2db', () => {
     const db = await openWith({ roles });
     await db.roles.insert({ id: 3, ...user });
     await expect(db.roles.insert({ id: 3, ...user, name: 'x' })).rejects.toThrow(
-      'roles has a row with the id 3 already.',
+      'roles already has a row with the id 3.',
     );
     const names = ['a', 'b', 'c'];
     const rows = await db.roles.insertMany(names.map((name) => ({ ...user, name })));
@@ -193,7 +193,7 @@ describe('bugs of the first e2db', () => {
     }
     for (const path of paths) expect(await db.files.delete(path)).toBe(true);
     expect(await db.files.find({ kind: startsWith('') }).count()).toBe(0);
-    await expect(db.files.insert({ path: '\ud800', kind: '' })).rejects.toThrow('must be a text');
+    await expect(db.files.insert({ path: '\ud800', kind: '' })).rejects.toThrow('must be a string');
   });
 
   test('hundreds of rows are inserted, changed and deleted at once', async () => {
@@ -208,7 +208,7 @@ describe('bugs of the first e2db', () => {
     expect(await db.roles.find().update({ note: `${note}y` })).toBe(60);
     expect(await db.roles.find().delete()).toBe(60);
     const whole = db.tx((t) => t.roles.insertMany(given));
-    await expect(whole).rejects.toThrow('etcd takes 128');
+    await expect(whole).rejects.toThrow('etcd allows at most 128');
     expect(await db.roles.find().count()).toBe(0);
     const long = { ...user, name: 'long', note: 'x'.repeat(2 ** 21) };
     await expect(db.roles.insert(long)).rejects.toMatchObject({ code: 'too-large' });

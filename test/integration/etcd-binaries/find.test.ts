@@ -62,11 +62,11 @@ describe('the search for etcd', () => {
 
 describe('a bin dir', () => {
   test.each([
-    ['is empty', null, {}, 'it has no executable etcd'],
-    ['has no etcdctl', { version: '3.6.1', without: ['etcdctl'] }, {}, 'etcdctl is not'],
+    ['is empty', null, {}, 'it contains no etcd executable'],
+    ['has no etcdctl', { version: '3.6.1', without: ['etcdctl'] }, {}, 'etcdctl is missing'],
     ['is too old', { version: '3.3.27' }, {}, 'is etcd 3.3.27, which is too old'],
-    ['is broken', { version: '3.6.1', behaviour: 'exit 3' }, {}, 'does not run'],
-    ['is of another version', { version: '3.5.9' }, { version: '3.6' }, 'asked for is 3.6'],
+    ['is broken', { version: '3.6.1', behaviour: 'exit 3' }, {}, 'failed to run'],
+    ['is of another version', { version: '3.5.9' }, { version: '3.6' }, 'version 3.6 is required'],
   ] as const)('that %s is an error, with no fallback', async (_, fake, asked, reason) => {
     await using here = await machine();
     if (fake !== null) await here.putInBinDir(fake);
@@ -74,7 +74,7 @@ describe('a bin dir', () => {
     const search = { ...here.search, ...asked, binDir: here.binDir };
     await expect(findEtcd(search)).rejects.toMatchObject({
       code: 'E2D_ETCD_BIN_DIR',
-      message: expect.stringMatching(`^--etcd-bin-dir ${here.binDir} cannot be used: .*${reason}`),
+      message: expect.stringMatching(`^Cannot use --etcd-bin-dir ${here.binDir}: .*${reason}`),
     });
   });
 });
@@ -120,8 +120,8 @@ describe('on PATH', () => {
 
   test.each([
     [{ version: '3.3.25' }, /which is too old$/],
-    [{ version: '3.5.9', without: ['etcdctl'] }, /etcdctl is not$/],
-    [{ version: '3.5.9', behaviour: 'echo hello' }, /printed no version of etcd$/],
+    [{ version: '3.5.9', without: ['etcdctl'] }, /etcdctl is missing$/],
+    [{ version: '3.5.9', behaviour: 'echo hello' }, /did not print an etcd version$/],
   ] as const)('%o is skipped with a reason', async (fake, reason) => {
     await using here = await machine();
     await here.putOnPath(fake);
@@ -133,10 +133,10 @@ describe('on PATH', () => {
 
 describe('warnings', () => {
   test.each([
-    ['3.4.34', ['etcdutl'], [/past its end of life.*etcdctl stands in/]],
-    ['3.5.9', ['etcdutl'], [/etcdctl stands in/]],
-    ['3.6.9', ['etcdutl'], [/cannot be checked or restored/]],
-    ['3.7.0', [], [/newer than what e2d is tested with/]],
+    ['3.4.34', ['etcdutl'], [/has reached end of life.*uses etcdctl instead/]],
+    ['3.5.9', ['etcdutl'], [/uses etcdctl instead/]],
+    ['3.6.9', ['etcdutl'], [/cannot verify or restore snapshots/]],
+    ['3.7.0', [], [/newer than the versions that e2d is tested with/]],
     ['3.6.9', [], []],
   ] as const)('etcd %s without %j has %j', async (version, without, warnings) => {
     await using here = await machine();
@@ -175,6 +175,6 @@ test('the listing shows all locations in order, marks the selected one, and repo
   expect(listing.problems).toEqual([expect.stringMatching(/3\.3\.1, which is too old$/)]);
   expect(listing.installable.length).toBeGreaterThan(20);
   const broken = await listEtcd({ ...here.search, binDir: '/nowhere' });
-  expect(broken.problems[0]).toMatch(/^--etcd-bin-dir \/nowhere cannot be used/);
+  expect(broken.problems[0]).toMatch(/^Cannot use --etcd-bin-dir \/nowhere: /);
   expect(broken.found.every(({ selected }) => !selected)).toBe(true);
 });

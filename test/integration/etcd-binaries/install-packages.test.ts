@@ -51,7 +51,7 @@ describe.skipIf(aptGet === null)('distribution packages', () => {
       source: 'packages etcd-server and etcd-client 3.5.16-4 of newer',
       warnings: [],
     });
-    expect(bench.refusals).toEqual(['old: it offers etcd 3.4.23 only']);
+    expect(bench.refusals).toEqual(['old: only etcd 3.4.23 is available']);
     expect(await bench.cached()).toEqual(['3.5.16']);
   });
 
@@ -69,7 +69,7 @@ describe.skipIf(aptGet === null)('distribution packages', () => {
     await using bench = await workbench({ ...old, without: ['etcdutl'] });
     const installed = await bench.install([...bench.suites, bench.missing]);
     expect(installed).toMatchObject({ version: '3.4.23', etcdutl: null });
-    expect(installed.warnings).toEqual([expect.stringMatching(/past its end of life/)]);
+    expect(installed.warnings).toEqual([expect.stringMatching(/has reached end of life/)]);
   });
 
   test('must match the pinned version', async () => {
@@ -77,15 +77,17 @@ describe.skipIf(aptGet === null)('distribution packages', () => {
     expect((await bench.install(bench.suites, '3.5.30')).version).toBe('3.5.30');
     expect((await bench.install(bench.suites, '3.4')).version).toBe('3.4.23');
     await expect(bench.install(bench.suites, '3.6')).rejects.toThrow(
-      'old: it offers etcd 3.4.23 only; newer: it offers etcd 3.5.16 only; ' +
-        'newest: it offers etcd 3.5.30 only',
+      'old: only etcd 3.4.23 is available; newer: only etcd 3.5.16 is available; newest: ' +
+        'only etcd 3.5.30 is available',
     );
   });
 
   test('must have the same version for server and client', async () => {
     await using bench = await workbench({ ...newer, clientVersion: '3.5.15-1' }, newest);
     expect((await bench.install()).version).toBe('3.5.30');
-    expect(bench.refusals).toEqual(['newer: it offers no etcd-server with its etcd-client']);
+    expect(bench.refusals).toEqual([
+      'newer: no matching etcd-server and etcd-client packages are available',
+    ]);
   });
 
   test('come from the next suite if the mirror lacks the first', async () => {

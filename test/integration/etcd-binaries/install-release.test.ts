@@ -122,7 +122,7 @@ describe('a release with the right checksum', () => {
     await using bench = await workbench({ behaviour: "echo 'etcd Version: 3.6.2'" });
     await using server = await serve(answers.whole(bench.bytes));
     const error = await failureOf(bench.installTrusted(server.url));
-    expect(error.message).toBe('it is etcd 3.6.2 and not 3.6.1');
+    expect(error.message).toBe('the download contains etcd 3.6.2, not 3.6.1');
     expect(await bench.cached()).toEqual([]);
   });
 });
@@ -133,7 +133,7 @@ test('a wrong checksum is reported and leaves no files behind', async () => {
   const error = await failureOf(bench.install(server.url));
   expect(error).toBeInstanceOf(E2dError);
   expect(error).toMatchObject({ code: 'E2D_ETCD_CHECKSUM', exit: 1 });
-  expect(error.message).toContain(`has the SHA-256 ${bench.sha256} and not`);
+  expect(error.message).toContain(`has SHA-256 ${bench.sha256}, expected`);
   expect(await bench.cached()).toEqual([]);
   expect(server.requests).toHaveLength(1);
 });
@@ -188,10 +188,8 @@ describe('when the releases are unavailable', () => {
     await server[Symbol.asyncDispose]();
     const error = await failureOf(bench.install(server.url));
     expect(error).toMatchObject({ code: 'E2D_ETCD_NOT_FOUND', exit: 1 });
-    expect(error.message).toMatch(/^etcd 3\.6\.1 was neither found nor could it be installed: /);
-    expect(error.message).toMatch(
-      /official releases: 127\.0\.0\.1:\d+ cannot be reached: .*REFUSED/,
-    );
+    expect(error.message).toMatch(/^Cannot find or install etcd 3\.6\.1: /);
+    expect(error.message).toMatch(/official releases: 127\.0\.0\.1:\d+ is unreachable: .*REFUSED/);
     expect(error.message).toContain('package manager: ');
     expect(await bench.cached()).toEqual([]);
   });
@@ -209,7 +207,7 @@ describe('when the releases are unavailable', () => {
     await using bench = await workbench();
     await using server = await serve(answers.status(code));
     const error = await failureOf(bench.installTrusted(server.url));
-    expect(error.message).toContain(`answered ${code} for /v3.6.1/`);
+    expect(error.message).toContain(`returned HTTP ${code} for /v3.6.1/`);
     expect(server.requests).toHaveLength(1);
   });
 

@@ -68,7 +68,7 @@ test('S27: the preflight warns if only the copy works, and changes nothing', asy
   const [first] = await checkPlan({ steps: [{ flags: {} }] }, { config, etcd: chosen }, signal);
   expect(first).toMatchObject({
     severity: 'warning',
-    cause: expect.stringMatching(/will start from the copy in .*it has no executable etcd/),
+    cause: expect.stringMatching(/will start from the copy in .*it contains no etcd executable/),
   });
   expect(chosen.warnings()).toEqual([]);
 });

@@ -56,7 +56,7 @@ test('S23: a node that cannot get the upgrade version continues with its last et
     version: '3.5.30',
     last: '3.5.30',
   });
-  expect(chosen.warnings()).toEqual([expect.stringContaining('etcd 3.6 cannot be had')]);
+  expect(chosen.warnings()).toEqual([expect.stringContaining('etcd 3.6 is not available')]);
 });
 
 test('S23: a node whose etcd was adopted without a binary can join once one is installed', async () => {
@@ -67,7 +67,7 @@ test('S23: a node whose etcd was adopted without a binary can join once one is i
   await rm(cacheDir, { recursive: true });
   const cluster = { cluster: '3.5.0', members: [] };
   await expect(chosen.find(signal)).rejects.toMatchObject({ code: 'E2D_ETCD_NOT_FOUND' });
-  const sentence = expect.stringContaining('it is not here');
+  const sentence = expect.stringContaining('is not available here');
   expect(await chosen.fit(cluster, signal)).toMatchObject({ sentence });
   await writeFakeEtcd(path, { version: '3.5.29' });
   expect(await chosen.fit(cluster, signal)).toBeNull();
@@ -82,7 +82,7 @@ test('S23: the version requested for the cluster overrides a new member’s own 
   const { chosen } = await nodeOffline({ path, version: '3.4.23' });
   const { signal } = new AbortController();
   const cluster = { cluster: '3.5.0', members: [] };
-  const sentence = expect.stringContaining('cannot join');
+  const sentence = expect.stringContaining('is too old to join it');
   expect(await chosen.fit(cluster, signal)).toMatchObject({ sentence });
   expect(await chosen.fit({ ...cluster, ordered: ['3.5.30', '3.6.14'] }, signal)).toBeNull();
   expect(await chosen.programs(signal)).toMatchObject({ version: '3.5.30' });

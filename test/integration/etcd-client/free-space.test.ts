@@ -117,10 +117,10 @@ describe('a full database', () => {
     const later = { ...plan, id: 'p2' };
     await writeOrder(endpoint, plan);
     await expect(checkOrder(endpoint, plan)).resolves.toBeUndefined();
-    await expect(checkOrder(endpoint, later)).rejects.toThrow(/no order/);
+    await expect(checkOrder(endpoint, later)).rejects.toThrow(/no matching restore request/);
     await writeOrder(endpoint, later);
     await expect(checkOrder(endpoint, later)).resolves.toBeUndefined();
-    await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no order/);
+    await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no matching restore request/);
   });
 
   test('accepts writes again once its keys are deleted', async () => {

@@ -172,7 +172,7 @@ describe('S23: for known bugs of this etcd version, e2d', () => {
     const change = { kind: 'addLearner', peerUrl: elsewhere } as const;
     const outcome = await changeMembership(change, depsOf({ requiredSize: 5 }));
     if (!(await isKnown('membership'))) return expect(outcome).toMatchObject({ kind: 'done' });
-    const message = expect.stringMatching(/unhealthy cluster: m2 does not answer, .*\(S23\)/);
+    const message = expect.stringMatching(/unhealthy cluster: m2 is unreachable, .*\(S23\)/);
     expect(outcome).toMatchObject({ kind: 'failed', fault: { message } });
   });
 

@@ -154,13 +154,13 @@ describe('a rollback request (S2)', () => {
     ['another lineage', { ...plan, snapshot: { ...restored, replaces: 'l2' } }],
   ])('does not match %s', async (_, other) => {
     await writeOrder(endpoint, plan);
-    await expect(checkOrder(endpoint, other)).rejects.toThrow(/no order/);
+    await expect(checkOrder(endpoint, other)).rejects.toThrow(/no matching restore request/);
   });
 
   test('must be stored in etcd, because gossip alone is not enough', async () => {
-    await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no order/);
+    await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no matching restore request/);
     await endpoint.put(restoreOrderKey, 'not even JSON');
-    await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no order/);
+    await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no matching restore request/);
   });
 
   test('is not written into a cluster of another lineage', async () => {

@@ -123,7 +123,7 @@ describe('adoption', () => {
       writeFileSync(pidFilePath(place.stateDir), JSON.stringify(record));
       expect(await adoptEtcd(options)).toMatchObject({
         kind: 'not-running',
-        reason: `the recorded process ${process.pid} has ended`,
+        reason: `the recorded process ${process.pid} has exited`,
       });
       expect(isRunning(process.pid)).toBe(true);
     }

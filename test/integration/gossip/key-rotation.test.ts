@@ -148,7 +148,7 @@ describe('the gossip keys of three nodes', () => {
       [first.address.split(':')[0], '127.0.0.1'].includes(subject);
     for (const { subject, message } of wrong(second)) {
       expect(fromFirst({ subject })).toBe(true);
-      expect(message).toContain('is encrypted with another key');
+      expect(message).toContain('uses a different gossip key');
     }
     expect(second.gossip.standingProblems()).not.toEqual([]);
   });

@@ -276,7 +276,7 @@ describe('gossip addresses', () => {
       const options = { keyring: undefined, log: { warn: () => undefined } as never };
       await expect(meetRealPeers(config, identity('n1'), options)).rejects.toMatchObject({
         code: 'E2D_GOSSIP_ADDR',
-        message: `This node cannot gossip: the gossip address ${addr}:${port} is already in use.`,
+        message: `Cannot start gossip: the gossip address ${addr}:${port} is already in use.`,
       });
     } finally {
       await new Promise((resolve) => server.close(resolve));

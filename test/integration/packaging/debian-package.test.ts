@@ -82,9 +82,7 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     }
     await machine.run('chmod -R a+rx /opt/etcd; systemctl start e2d; /opt/etcd/etcdctl put a 1');
     const status = async () => /healthy \(1 of 1.*/.exec(await property('StatusText'))?.[0];
-    await expect
-      .poll(status)
-      .toBe('healthy (1 of 1 voters healthy). Next: nothing: all is as it should be');
+    await expect.poll(status).toBe('healthy (1 of 1 voters healthy). Next: nothing to do');
   });
 
   test('stays activating while a node waits for peers, and tells systemd why', async () => {
@@ -165,7 +163,7 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
   test('stops etcd on removal, and keeps the data even after a purge', async () => {
     await machine.run('dpkg --remove e2d; ! pgrep --exact etcd');
     const said = await machine.run('dpkg --purge e2d');
-    expect(said).toContain('The data of etcd stays in /var/lib/e2d');
+    expect(said).toContain("etcd's data was kept in /var/lib/e2d");
     await machine.run('test ! -e /etc/e2d.yaml; test -s /var/lib/e2d/etcd/member/snap/db');
     await machine.run('dpkg --force-depends --install /opt/e2d.deb');
     await machine.run('echo "etcd-bin-dir: /opt/etcd" >> /etc/e2d.yaml; systemctl start e2d');

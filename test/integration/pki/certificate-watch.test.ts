@@ -82,7 +82,7 @@ test('a renewed certificate is used after the next check, and logged once', asyn
   await look();
   await look();
   expect(String(watch.shown().certificate)).toBe(second);
-  expect(said.slice(told)).toEqual(['The certificates were renewed; they are shown from now on.']);
+  expect(said.slice(told)).toEqual(['Loaded the renewed certificates.']);
 });
 
 test('each expiry stage is logged once and appears in the warnings', async () => {
@@ -97,7 +97,7 @@ test('each expiry stage is logged once and appears in the warnings', async () =>
   await look();
   await look();
   expect(of(files.caCertFile)).toHaveLength(2);
-  expect(watch.warnings()).toContainEqual(expect.stringContaining('ca.crt ran out at'));
+  expect(watch.warnings()).toContainEqual(expect.stringContaining('ca.crt expired at'));
   expect(watch.report().find(({ role }) => role === 'ca')?.leftMs).toBeLessThan(0);
 });
 
@@ -123,7 +123,7 @@ describe('the remedy for an expiring certificate', () => {
     const { notBefore, notAfter } = readCertificates(await readFile(files.peer.certFile))[0] ?? {};
     const thirdMs = (Number(notAfter) - Number(notBefore)) / 3;
     const from = inSeconds(new Date(Number(notBefore) + 2 * thirdMs));
-    expect(said[0]).toContain(`in less than a day: it is renewed by itself from ${from} on.`);
+    expect(said[0]).toContain(`in less than a day: it will be renewed automatically from ${from}.`);
     clock.now = new Date(clock.now.getTime() + 2 * dayMs);
     await look();
     const { certFile } = files.peer;
@@ -137,8 +137,10 @@ describe('the remedy for an expiring certificate', () => {
     const { files } = await watched();
     const { watch } = await start(files);
     expect(watch.warnings()).toEqual([
-      expect.stringMatching(/ca\.crt runs out .*: make a new authority with "e2d pki init /),
-      expect.stringMatching(/peer\.crt runs out .*: its authority lasts no longer: make a new /),
+      expect.stringMatching(/ca\.crt expires .*: create a new CA with "e2d pki init /),
+      expect.stringMatching(
+        /peer\.crt expires .*: renewal cannot extend it beyond its CA, so create a /,
+      ),
     ]);
   });
 });
@@ -148,7 +150,9 @@ test('a missing file causes a warning, and the previous certificate stays in use
   const { watch, look } = await start(files);
   await rm(files.peer.certFile);
   await look();
-  expect(watch.warnings()).toContainEqual(expect.stringContaining('peer.crt cannot be read'));
+  expect(watch.warnings()).toContainEqual(
+    expect.stringMatching(/cannot read the certificate \S+peer\.crt/),
+  );
   expect(String(watch.shown().certificate)).toBe(first);
 });
 
@@ -161,11 +165,15 @@ test('a CA file that signed none of the certificates is not used until they matc
   await look();
   await look();
   expect(watch.shown().ca).toEqual(before);
-  expect(watch.warnings()).toContainEqual(expect.stringContaining('are not used yet'));
-  expect(said.slice(told).filter((line) => line.includes('are not used yet'))).toHaveLength(1);
+  expect(watch.warnings()).toContainEqual(
+    expect.stringContaining('cannot use the changed certificates yet'),
+  );
+  expect(
+    said.slice(told).filter((line) => line.includes('cannot use the changed certificates yet')),
+  ).toHaveLength(1);
   await writeFile(files.caCertFile, authority.certificate);
   await look();
-  expect(watch.warnings().join()).not.toContain('are not used yet');
+  expect(watch.warnings().join()).not.toContain('cannot use the changed certificates yet');
 });
 
 test('a certificate for another host causes a warning until it is replaced', async () => {
@@ -173,10 +181,10 @@ test('a certificate for another host causes a warning until it is replaced', asy
   const { said, watch, look } = await start(files);
   await renew('127.0.0.2');
   await look();
-  const refused = 'etcd shows changed certificates that others refuse: The certificate';
+  const refused = 'etcd now uses certificates that clients or peers will reject: The certificate';
   expect(watch.warnings()).toContainEqual(expect.stringContaining(refused));
-  expect(said.at(-1)).toContain('is not good for 127.0.0.1');
+  expect(said.at(-1)).toContain('is not valid for 127.0.0.1');
   await renew();
   await look();
-  expect(watch.warnings().join()).not.toContain('others refuse');
+  expect(watch.warnings().join()).not.toContain('clients or peers will reject');
 });

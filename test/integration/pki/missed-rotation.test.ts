@@ -43,10 +43,10 @@ test('S18: a node with certificates from the old CA reports that, and recovers w
 
   const former = new CertificateAuthority('former-ca', life);
   away.start(...gossip, ...filesOf(tls, away.host, former));
-  await away.hasLogged(/shows at https.* a certificate that this node does not accept/, 60_000);
+  await away.hasLogged(/this node rejects the certificate of \S+ at https/, 60_000);
   await expect
     .poll(async () => (await away.report()).warnings)
-    .toContainEqual(expect.stringContaining('give it the present one'));
+    .toContainEqual(expect.stringContaining('install the current CA'));
   await expect
     .poll(async () => (await away.report()).waitingFor?.remedies)
     .toMatchObject([{ action: 'replace-certificates' }]);
@@ -55,7 +55,7 @@ test('S18: a node with certificates from the old CA reports that, and recovers w
   filesOf(tls, away.host, tls.authority);
   await cluster.isHealthy();
   expect(away.etcdPid).not.toBe(pid);
-  const isQuiet = async () => !(await away.report()).warnings.join().includes('does not accept');
+  const isQuiet = async () => !(await away.report()).warnings.join().includes('rejects');
   await waitUntil(isQuiet, { what: 'the warning is gone', withinMs: 20_000 });
   expect(await away.movedAside()).toEqual([]);
 });

@@ -160,17 +160,17 @@ async function answerTo(name: keyof typeof authorities): Promise<string> {
 test('no rotation starts before every member has reported, or with a wrong CA or key', async () => {
   expect(await rotate(...to('next'))).toMatchObject({
     exit: 1,
-    err: expect.stringContaining('Member m0 has not told whom it trusts'),
+    err: expect.stringContaining('Member m0 has not reported which CAs it trusts'),
   });
   await follower.look();
   const unknown = await rotate(...to('next'), '--old-ca-cert', at('third-ca.crt'));
-  expect(unknown.err).toContain('No node trusts the old authority "CN=third-ca"');
-  expect((await rotate(...to('old'))).err).toContain('holds no certificate');
+  expect(unknown.err).toContain('No node trusts the old CA "CN=third-ca"');
+  expect((await rotate(...to('old'))).err).toContain('contains no certificate');
   const unconfirmed = await rotate(...to('next', 'third'));
-  expect(unconfirmed.err).toContain('The key that is given is not that of the old authority');
+  expect(unconfirmed.err).toContain('The private key does not match the old CA');
   expect(await rotate('--abort')).toMatchObject({
     exit: 1,
-    err: expect.stringContaining('No change of authorities is under way'),
+    err: expect.stringContaining('No CA rotation is in progress'),
   });
   expect(await rotate()).toMatchObject({ exit: 2, err: expect.stringContaining('--new-ca-key') });
   expect(await status()).toMatchObject({ rotation: null, members: [{ name: 'm0', step: null }] });
@@ -182,30 +182,30 @@ test('two concurrent commands rotate once, and old clients work until --drop-old
   follower.demand$.subscribe((demand) => {
     if (demand?.work) void follower.follow(demand.work).catch(() => undefined);
   });
-  expect((await rotate(...to('next'), '--drop-old')).err).toContain('cannot go yet');
+  expect((await rotate(...to('next'), '--drop-old')).err).toContain('Cannot drop the old CA yet');
   const [one, other] = await Promise.all([rotate(...to('next')), rotate(...to('next'))]);
   for (const { exit, out, err } of [one, other]) {
     expect({ exit, err }).toEqual({ exit: 0, err: expect.stringContaining('--drop-old') });
-    expect(out).toContain('phase 2 of 3, reissue');
+    expect(out).toContain('phase 2 of 3 (reissue)');
   }
-  const begun = [one, other].filter(({ err }) => err.includes('has begun'));
+  const begun = [one, other].filter(({ err }) => err.includes('CA rotation started'));
   expect(begun).toHaveLength(1);
-  expect(`${one.err}${other.err}`.match(/Issued anew: the server/g)).toHaveLength(1);
+  expect(`${one.err}${other.err}`.match(/Reissued the server certificate/g)).toHaveLength(1);
   expect(restarts).toBe(1);
   expect([await answerTo('old'), await answerTo('next')]).toEqual(['ok', 'ok']);
   const [server] = readCertificates(await readFile(at('server.crt')));
   expect(server?.issuer).toBe('CN=next-ca');
   expect(await rotate(...to('third'))).toMatchObject({
     exit: 1,
-    err: expect.stringContaining('Another change of authorities is under way'),
+    err: expect.stringContaining('Another CA rotation is in progress'),
   });
-  expect((await rotate('--abort')).err).toContain('it can only be finished');
+  expect((await rotate('--abort')).err).toContain('Complete it instead');
 });
 
 test('--drop-old removes the old CA, and repeating the command changes nothing', async () => {
   const { exit, err, out } = await rotate(...to('next'), '--drop-old');
   expect({ exit, err }).toEqual({ exit: 0, err: expect.stringContaining('phase 3 of 3') });
-  expect(out).toContain('done: the new authority is the only one');
+  expect(out).toContain('done, only the new CA is trusted');
   expect(restarts).toBe(2);
   expect(await readFile(at('ca.crt'), 'utf8')).toBe(authorities.next.certificate);
   expect([await answerTo('old'), await answerTo('next')]).toEqual(['unavailable', 'ok']);
@@ -222,8 +222,8 @@ test('an aborted rotation keeps the previous CA', async () => {
   });
   const aborted = await rotate('--abort');
   const { exit, err } = await begun;
-  expect(aborted).toMatchObject({ exit: 0, out: expect.stringContaining('is called off') });
-  expect({ exit, err }).toEqual({ exit: 1, err: expect.stringContaining('called off') });
+  expect(aborted).toMatchObject({ exit: 0, out: expect.stringContaining('CA rotation: aborted') });
+  expect({ exit, err }).toEqual({ exit: 1, err: expect.stringContaining('was aborted') });
   expect(await readFile(at('ca.crt'), 'utf8')).toBe(authorities.next.certificate);
   expect(await answerTo('third')).toBe('unavailable');
 });

@@ -83,9 +83,9 @@ test('a cluster rotates its CA under writes, although the command is killed midw
   const second = rotate();
   expect({ exit: await second.ended, said: second.said.text }).toEqual({
     exit: 0,
-    said: expect.stringContaining('run it again with --drop-old'),
+    said: expect.stringContaining('run this command again with --drop-old'),
   });
-  expect(second.said.text).not.toContain('has begun');
+  expect(second.said.text).not.toContain('CA rotation started');
   for (const role of ['server', 'peer', 'client']) {
     for (const [leaf] of certificatesIn(role)) expect(leaf?.issuer).toBe('CN=next-ca');
   }
@@ -100,7 +100,7 @@ test('a cluster rotates its CA under writes, although the command is killed midw
   const third = rotate('--drop-old');
   expect({ exit: await third.ended, said: third.said.text }).toEqual({
     exit: 0,
-    said: expect.stringContaining('done: the new authority is the only one'),
+    said: expect.stringContaining('done, only the new CA is trusted'),
   });
   await later.hasWritten(20);
   for (const authorities of certificatesIn('ca')) {

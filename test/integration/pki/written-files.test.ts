@@ -313,7 +313,7 @@ test('the next renewal repairs one that was killed midway, and leaves no tempora
   expect((await readdir(dir)).length).toBeGreaterThan(names.length);
   const { exit, out } = await callE2d('pki', 'status', '--dir', dir);
   expect(exit).toBe(1);
-  expect(out).toMatch(/server\.key does not belong to .* issued anew \(e2d pki renew\)/);
+  expect(out).toMatch(/server\.key does not match .* "e2d pki renew" to reissue both/);
   await pki('renew', '--dir', dir);
   await pki('status', '--dir', dir);
   expect((await readdir(dir)).sort()).toEqual(names);

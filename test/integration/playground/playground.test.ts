@@ -81,12 +81,14 @@ function expectNothingLeft(sandboxes: readonly string[]): void {
 describe('e2d playground --script', () => {
   test('runs a scenario that ends as expected, and leaves nothing behind', async () => {
     const run = playground('--script', 'kill-leader');
-    await run.says(/ 2 Kill e2d and etcd of the leader/);
+    await run.says(/ 2 Kill e2d and etcd on the leader/);
     const sandboxes = folders();
     expect(await run.ended, run.output).toBe(0);
-    expect(run.output).toMatch(/Done after [\d.]+ s: n\d leads; writes stood still for [\d.]+ s\./);
+    expect(run.output).toMatch(
+      /Done after [\d.]+ s: n\d is the leader; writes were interrupted for [\d.]+ s\./,
+    );
     expect(run.output).toMatch(/n\d decides to restart-existing: .* \(rule S9\)/);
-    expect(run.output).toMatch(/Done after [\d.]+ s: (\d+) of \1 are there\./);
+    expect(run.output).toMatch(/Done after [\d.]+ s: (\d+) of \1 are present\./);
     expect(run.output).toMatch(/Story kill-leader ended as expected after [\d.]+ s\.\n/);
     expectNothingLeft(sandboxes);
   });
@@ -105,13 +107,15 @@ describe('e2d playground --script', () => {
 
     const ended = playground('--script', 'pause');
     await ended.says(/n\d starts etcd/);
-    expect(ended.output).toContain(`Cleared away ${join(folder, first[0] ?? '')}.\n`);
+    expect(ended.output).toContain(
+      `Removed the leftover directory ${join(folder, first[0] ?? '')}.\n`,
+    );
     const second = folders();
     expect(second).toHaveLength(1);
     expect(second).not.toEqual(first);
     ended.signal('SIGTERM');
     expect(await ended.ended).toBe(130);
-    expect(ended.output).toContain('e2d: The story was ended by SIGTERM before its end.\n');
+    expect(ended.output).toContain('e2d: The script was interrupted by SIGTERM.\n');
     expectNothingLeft([...first, ...second]);
   });
 });
@@ -120,7 +124,7 @@ describe('e2d playground', () => {
   test('reports that it needs a terminal', async () => {
     const run = playground();
     expect(await run.ended).toBe(2);
-    expect(run.output).toMatch(/^e2d: The playground draws on a terminal and reads keys, and/);
+    expect(run.output).toMatch(/^e2d: The interactive playground needs a terminal\./);
     expect(folders()).toEqual([]);
   });
 
@@ -130,17 +134,17 @@ describe('e2d playground', () => {
   test.skipIf(!hasIt)('is controlled with keys, and restores the terminal on exit', async () => {
     const command = `stty cols 100 rows 30; "${process.execPath}" "${main}" playground -n 1`;
     const run = new Run([typescript, '-qec', command, '/dev/null'], folder);
-    await run.says(/n1 leads/);
+    await run.says(/leader n1/);
     const sandboxes = folders();
     await run.says(/[1-9]\d* writes\/s/);
     run.press('k');
-    await run.says(/you .*kill the etcd of n1/);
+    await run.says(/you .*kill etcd on n1/);
     await run.says(/etcd was killed by SIGKILL/);
     run.press('q');
     expect(await run.ended, run.output.slice(-2_000)).toBe(0);
     expect(run.output.split(`${csi}?1049h`)).toHaveLength(2);
     expect(run.output.split(`${csi}?1049l`)).toHaveLength(2);
-    expect(run.output.indexOf(`${csi}?25h`)).toBeGreaterThan(run.output.indexOf('n1 leads'));
+    expect(run.output.indexOf(`${csi}?25h`)).toBeGreaterThan(run.output.indexOf('leader n1'));
     expectNothingLeft(sandboxes);
   });
 
@@ -156,14 +160,14 @@ describe('e2d playground', () => {
         ['get', 'mine', '--print-value-only'],
       ]) {
         const run = new Run([typescript, '-qec', command, '/dev/null'], folder);
-        await run.says(/n1 leads/);
-        const [, address = ''] = /your own client: ([\d.:]+)/.exec(run.output) ?? [];
+        await run.says(/leader n1/);
+        const [, address = ''] = /client endpoint: ([\d.:]+)/.exec(run.output) ?? [];
         const flags = ['--endpoints', address, '--command-timeout', '60s'];
         const said = execFileSync(etcdctl, [...flags, ...call], { encoding: 'utf8' });
         expect(said.trim()).toBe(call[0] === 'put' ? 'OK' : '1');
         run.press('q');
         expect(await run.ended, run.output.slice(-2_000)).toBe(0);
-        expect(run.output).toContain(`Its data stays in ${kept}.`);
+        expect(run.output).toContain(`The data is kept in ${kept}.`);
         expect(processesIn(folder)).toEqual([]);
       }
     },

@@ -126,11 +126,11 @@ test('an observing e2d changes nothing, and reports where it would have acted di
   const told = stdout.replaceAll(/\d\d:\d\d:\d\d/g, 'T').split('\n');
   expect(told.slice(1, -3)).toEqual([
     expect.stringMatching(
-      /At T e2d would have started etcd on m1: .* came to that at T, \d+s later/,
+      /At T e2d would have started etcd on m1: .* did the same at T, \d+s later/,
     ),
     expect.stringMatching(
-      /At T e2d would have replaced member m1, .* came to that at T, \d+s later/,
+      /At T e2d would have replaced member m1, .* did the same at T, \d+s later/,
     ),
-    expect.stringMatching(/At T the other manager added member .* with a vote at once/),
+    expect.stringMatching(/At T the other manager added member .* directly as a voter/),
   ]);
 });

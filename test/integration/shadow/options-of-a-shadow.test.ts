@@ -39,7 +39,7 @@ test.each([
   const before = await etcd.status();
   const { exit, out, err } = await callE2d(...command, '--config', file);
   expect(out, 'it says so first').toBe('');
-  expect(err).toContain('Nothing was changed: by its options this e2d only observes.');
+  expect(err).toContain('e2d is in observe mode. Nothing was changed.');
   expect(exit).toBe(2);
   const { leaderId, revision } = await etcd.status();
   expect({ leaderId, revision }).toEqual({ leaderId: before.leaderId, revision: before.revision });
@@ -48,5 +48,5 @@ test.each([
 test('with a config in observe mode, a dry run works but adoption is refused', async () => {
   expect(await callE2d('switchover', '--dry-run', '--config', file)).toMatchObject({ exit: 0 });
   const refused = await callE2d('adopt', '--dry-run', '--config', file);
-  expect(refused.err).toContain(`${file} is of an e2d that only observes`);
+  expect(refused.err).toContain(`${file} configures observe mode`);
 });

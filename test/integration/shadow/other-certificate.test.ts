@@ -46,6 +46,6 @@ test('an etcd whose certificate lacks its address is reported, and not treated a
   const { endHungEtcd } = createShadowEffects(resources, (wish) => wishes.push(wish));
   const request = { hasServed: true } as never;
   const { spared } = await endHungEtcd(request, AbortSignal.timeout(10_000));
-  expect(spared).toContain('a certificate is in the way');
+  expect(spared).toContain('certificate problem may block its clients');
   expect(wishes).toEqual([]);
 });

@@ -62,13 +62,18 @@ test('reports that it would have replaced a dead member with a spare, and that t
   victim.restart();
   await healthy(victim);
   const told = () => disagreements(first, second, third, fourth);
-  await waitUntil(async () => /nothing until \S+, when the member was back/.test(await told()), {
-    what: 'the log tells that it is back',
-    withinMs: 20_000,
-    everyMs: 2_000,
-    explain: told,
-  });
-  expect(await told()).toMatch(/e2d would have removed member m1: member m1 has been missing for/);
+  await waitUntil(
+    async () => /had not done so by \S+, when the member came back/.test(await told()),
+    {
+      what: 'the log tells that it is back',
+      withinMs: 20_000,
+      everyMs: 2_000,
+      explain: told,
+    },
+  );
+  expect(await told()).toMatch(
+    /e2d would have removed member m1: all checks have shown member m1 as down for/,
+  );
 });
 
 test('reports an empty cluster that replaced a lost one, and then observes it', async () => {
@@ -101,5 +106,7 @@ test('reports an empty cluster that replaced a lost one, and then observes it', 
   );
   await expect
     .poll(() => disagreements(shadow), { interval: 1_000 })
-    .toMatch(/the other manager started etcd on m0; e2d would have waited on: .* its data is gone/);
+    .toMatch(
+      /the other manager started etcd on m0; e2d would have kept waiting: .* its data is missing/,
+    );
 });

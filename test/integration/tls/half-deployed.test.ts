@@ -108,7 +108,7 @@ test('S14: a member that refuses the new certificate does not count, even if its
   await deploy(now, ['both', ...roles]);
   expect(await wouldBeAlone([old, other])).toBe(true);
   const { refusal } = await examine([old]);
-  expect(refusal?.sentence).toContain('does not accept');
+  expect(refusal?.sentence).toContain("rejects this node's current certificate");
 });
 
 test.each(['TLSv1.2', 'TLSv1.3'] as const)(

@@ -40,7 +40,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
   // node.
   await restartAt(first, '--tls-migration', 'switch');
   expect(await first.hasExited(20_000)).toMatchObject({ code: 1 });
-  expect(first.log).toMatch(/The other members look for this node over plain HTTP only/);
+  expect(first.log).toMatch(/The other members connect to this node only over plain HTTP/);
 
   startAt(first, '--tls-migration', 'prepare');
   await isListed(cluster, (one) => peerSchemes(one) === 'http,https', [first]);
@@ -56,7 +56,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
   const stranger = new ClusterTls(join(cluster.folder, 'n1'));
   await first.stop();
   first.start(...stranger.flagsFor(first.host), '--tls-migration', 'switch');
-  await first.hasLogged(/This node and n\d and n\d have certificates of different auth/, 20_000);
+  await first.hasLogged(/This node and n\d and n\d have certificates from different CAs/, 20_000);
   await first.hasExited(20_000);
   startAt(first, '--tls-migration', 'prepare');
   await first.isInState(/voting/);
@@ -70,7 +70,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
     await isListed(cluster, (one) => one.clientUrls.join().startsWith('https:'), [node]);
     await answers(new EtcdGateway(node.endpoint));
   }
-  await hasWarning(first, /switched to TLS among members\. Plain HTTP is still served/);
+  await hasWarning(first, /switched to peer TLS\. Clients can still use plain HTTP/);
   await inPlain.hasWritten(5);
   await inPlain.stop();
 

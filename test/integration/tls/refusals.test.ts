@@ -50,22 +50,22 @@ describe('an unusable set of certificates is refused before anything starts', ()
     [
       'a key of another certificate',
       () => ['--server-key', tls.caKeyFile],
-      /The private key \S+ca\.key does not belong to the certificate \S+-server\.crt\./,
+      /The private key \S+ca\.key does not match the certificate \S+-server\.crt\./,
     ],
     [
       'a file without a certificate',
       () => ['--peer-cert', tls.caKeyFile],
-      /The file \S+ca\.key holds no certificate\./,
+      /The file \S+ca\.key contains no certificate\./,
     ],
     [
       'a file without a key',
       () => ['--peer-key', tls.caFile],
-      /The file \S+ca\.crt holds no private key that can be read\./,
+      /The file \S+ca\.crt contains no readable private key\./,
     ],
     [
       'an authority that did not sign',
       () => pair('client', { usages: ['client'] }, new CertificateAuthority('stranger')),
-      /No authority of \S+ca\.crt signed the certificate \S+bad\.crt: it was signed by "CN=stranger"\./,
+      /The certificate \S+bad\.crt was not signed by any CA in \S+ca\.crt: its issuer is "CN=stranger"\./,
     ],
     [
       'a bundle with a certificate that is no authority',
@@ -76,32 +76,32 @@ describe('an unusable set of certificates is refused before anything starts', ()
           tls.authority.certificate + tls.authority.issue('leaf', []).certificate,
         ),
       ],
-      /The certificate of "CN=leaf" in \S+bundle\.crt is not one of an authority\./,
+      /The certificate "CN=leaf" in \S+bundle\.crt is not a CA certificate\./,
     ],
     [
       'a server that may only be a client',
       () => pair('server', { usages: ['client'] }),
-      /The certificate \S+bad\.crt may not be used by a server: .* leave out serverAuth\./,
+      /The certificate \S+bad\.crt cannot be used by a server: it lacks .* serverAuth\./,
     ],
     [
       'a member that may only be a server',
       () => pair('peer', { usages: ['server'] }),
-      /The certificate \S+bad\.crt may not be used by a client: .* leave out clientAuth\./,
+      /The certificate \S+bad\.crt cannot be used by a client: it lacks .* clientAuth\./,
     ],
     [
       'a client that may only be a server',
       () => pair('client', { usages: ['server'] }),
-      /The certificate \S+bad\.crt may not be used by a client: .* leave out clientAuth\./,
+      /The certificate \S+bad\.crt cannot be used by a client: it lacks .* clientAuth\./,
     ],
     [
       'a host that the certificate of the server does not name',
       () => ['--client-addr', '127.9.9.9:2379'],
-      /The certificate \S+-server\.crt is not good for 127\.9\.9\.9: it names 127\.[\d.]+, 127\.0\.0\.1\./,
+      /The certificate \S+-server\.crt is not valid for 127\.9\.9\.9: it lists only 127\.[\d.]+, 127\.0\.0\.1\./,
     ],
     [
       'a host that the certificate of the member does not name',
       () => ['--peer-addr', '127.9.9.9:2380'],
-      /The certificate \S+-peer\.crt is not good for 127\.9\.9\.9: /,
+      /The certificate \S+-peer\.crt is not valid for 127\.9\.9\.9: /,
     ],
   ])('%s', async (_, changed, sentence) => {
     const { code, stderr } = await start(...changed());
@@ -117,16 +117,16 @@ describe('an unusable set of certificates is refused before anything starts', ()
       ...['--peer-key', tls.caKeyFile],
     );
     expect(code).toBe(1);
-    expect(stderr).toMatch(/3 things are wrong with the certificates:/);
+    expect(stderr).toMatch(/The certificates have 3 problems:/);
     expect(stderr).toMatch(/bad\.crt expired on /);
-    expect(stderr).toMatch(/bad\.crt may not be used by a server/);
-    expect(stderr).toMatch(/ca\.key does not belong to the certificate/);
+    expect(stderr).toMatch(/bad\.crt cannot be used by a server/);
+    expect(stderr).toMatch(/ca\.key does not match the certificate/);
   });
 
   test('an incomplete set has its own message', async () => {
     const { code, stderr } = await runE2d('run', ...flags.slice(0, -8));
     expect(code).toBe(2);
-    expect(stderr).toMatch(/--peer-cert and --peer-key: etcd could show nothing to the other memb/);
+    expect(stderr).toMatch(/--peer-cert and --peer-key for peer connections/);
   });
 });
 
@@ -136,7 +136,7 @@ describe('a certificate outside its validity period', () => {
     [
       'not yet valid',
       { from: daysAway(1 / 24) },
-      /bad\.crt is not valid before \S+Z; the clock of this machine says \S+Z\./,
+      /bad\.crt is not valid before \S+Z, and this machine's clock shows \S+Z\./,
     ],
   ])('exits with 1 if %s, so that a supervisor retries', async (_, issue, sentence) => {
     const { code, stderr } = await start(...pair('server', issue), ...withoutItsKey());
@@ -165,7 +165,7 @@ describe('a certificate outside its validity period', () => {
   test('is renewed if the CA key is available', async () => {
     const from = node.log.length;
     node.start(...pair('server', { to: daysAway(-1 / 24) }));
-    await node.hasLogged(/The certificates \(server\) had run out/, 20_000, from);
+    await node.hasLogged(/Renewed the expired certificates \(server\)/, 20_000, from);
     await cluster.isHealthy();
   });
 });

@@ -72,7 +72,7 @@ describe('with --client-cert-auth=false', () => {
     const { node } = await oneNode({ flags: ['--client-cert-auth=false'] });
     expect(await getsIn(node, clientPort, null)).toBe(true);
     expect(await getsIn(node, peerPort, null)).toBe(false);
-    const warning = /Clients of etcd are asked for no certificate/;
+    const warning = /etcd does not require client certificates/;
     expect(node.log).toMatch(warning);
     expect((await node.report()).warnings).toEqual([expect.stringMatching(warning)]);
   });
@@ -104,7 +104,7 @@ test('commands that talk to etcd use TLS', async () => {
   const refused = await save(...tls.flagsFor(node.host), ...bad);
   expect(refused.code).toBe(1);
   expect(refused.stderr).toMatch(
-    /No authority of \S+ca\.crt signed the certificate \S+stranger\.crt/,
+    /The certificate \S+stranger\.crt was not signed by any CA in \S+ca\.crt/,
   );
   expect((await save()).code, 'without TLS nothing answers').toBe(1);
 });

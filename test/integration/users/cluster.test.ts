@@ -73,8 +73,8 @@ describe('a cluster that enables authentication', () => {
     await node(2).stop();
     const from = node(2).log.length;
     node(2).start(...asStranger);
-    await node(2).hasLogged(/does not let e2d in/, 30_000, from);
-    await node(2).hasLogged(/give e2d a --client-cert whose CN is a user/, 5_000, from);
+    await node(2).hasLogged(/denies e2d access/, 30_000, from);
+    await node(2).hasLogged(/use a --client-cert whose CN is a user/, 5_000, from);
 
     const enabled = await auth('enable', '--e2d-user', 'stranger', ...asStranger);
     expect(enabled).toMatchObject({ wasEnabled: true, e2dUsers: ['etcd client', 'stranger'] });
@@ -105,7 +105,7 @@ describe('a cluster that enables authentication', () => {
       expect.objectContaining({
         id,
         sound: true,
-        sentence: expect.stringMatching(/it holds \d+ keys, and its hash .* is the one recorded/),
+        sentence: expect.stringMatching(/\d+ keys; the hash at revision \d+ matches/),
       }),
     ]);
   });

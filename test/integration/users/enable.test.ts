@@ -85,7 +85,7 @@ describe('etcd with authentication', () => {
       );
       expect(await codeOf(etcd.as('etcd peer').put('/_e2d/alive', 'yes'))).toBe('ok');
     }
-    expect(steps.at(-1)).toMatch(/answer its users only/);
+    expect(steps.at(-1)).toMatch(/enabling authentication/);
     expect(new Set(steps).size).toBe(steps.length);
     expect(steps.length).toBe(runs);
     expect(await etcd.admin('etcd peer').isEnabled()).toBe(true);
@@ -121,7 +121,7 @@ describe('etcd with authentication', () => {
     expect(await codeOf(nobody.serializableRead())).toBe('ok');
     await expect(nobody.get('/foreign')).rejects.toMatchObject({
       code: 'permission',
-      message: expect.stringContaining('give e2d a --client-cert whose CN is a user'),
+      message: expect.stringContaining('use a --client-cert whose CN is a user'),
     });
     expect(await codeOf(nobody.remove('1'))).toBe('unauthenticated');
     expect(await codeOf(nobody.hashKv(1))).toBe('unauthenticated');
@@ -197,9 +197,17 @@ describe('authentication is not enabled, and no user is created, if', () => {
 
   test('an e2d has not registered, has no CN, or has the CN root', async () => {
     const etcd = await guarded();
-    await expectRefused(etcd, {}, /e2d of member m0 has not told which certificate/);
+    await expectRefused(
+      etcd,
+      {},
+      /e2d of member m0 has not registered a verified client certificate/,
+    );
     await register(etcd, etcd.as('x'), 'mallory', etcd.tls('mallory').key);
-    await expectRefused(etcd, {}, /e2d of member m0 has not .*, or not proven it/);
+    await expectRefused(
+      etcd,
+      {},
+      /e2d of member m0 has not registered a verified client certificate/,
+    );
     await expectRefused(etcd, { ownUser: 'root' }, /has the CN root/);
     await expectRefused(etcd, { ownUser: '' }, /has no CN/);
     await register(etcd, etcd.as('x'), 'root');
@@ -209,13 +217,13 @@ describe('authentication is not enabled, and no user is created, if', () => {
   test('clients need no certificate', async () => {
     const etcd = await guarded({ clientCertAuth: false });
     await register(etcd, etcd.as('x'), 'etcd peer');
-    await expectRefused(etcd, {}, /m0 asks for no certificate/);
+    await expectRefused(etcd, {}, /m0 does not require a client certificate/);
   });
 
   test('a member serves the JSON gateway, which would expose e2d’s permissions', async () => {
     const etcd = await guarded({ gateway: true });
     await register(etcd, etcd.as('x'), 'etcd peer');
-    await expectRefused(etcd, {}, /m0 answers JSON/);
+    await expectRefused(etcd, {}, /m0 serves the JSON gateway/);
   });
 
   test('a member is down or quorum is lost', async () => {
@@ -228,7 +236,7 @@ describe('authentication is not enabled, and no user is created, if', () => {
       what: 'the other two have a leader',
       withinMs: 20_000,
     });
-    await expectRefused(etcd, {}, /m2 does not answer/);
+    await expectRefused(etcd, {}, /m2 is unreachable/);
     await second.kill();
     expect(withoutQuorum).toContain(await codeOf(enableAuth(request(etcd))));
 

@@ -66,7 +66,7 @@ test('reports a refusal with its remedy', async () => {
   const error = { error: { message: 'it knows no method "x"', remedy: 'Upgrade it.' } };
   const path = await node((socket) => socket.end(`${JSON.stringify(error)}\n`));
   await expect(ask(path)).rejects.toMatchObject({
-    message: 'e2d refused: it knows no method "x"',
+    message: 'e2d refused the request: it knows no method "x"',
     code: 'E2D_CONTROL_REFUSED',
     remedy: 'Upgrade it.',
   });
@@ -91,7 +91,9 @@ test('a node that answers slowly is not mistaken for a missing one', async () =>
 test('reports a missing socket', async () => {
   const error = await failure(ask(join(folder, 'e2d.sock')));
   expect(error.code).toBe('E2D_NOT_RUNNING');
-  expect(error.message).toMatch(/^No e2d runs with this state dir: .*e2d\.sock\.$/);
+  expect(error.message).toMatch(
+    /^e2d is not running with this state directory: .*e2d\.sock does not exist\.$/,
+  );
 });
 
 test('reports a socket path that is not a socket', async () => {
@@ -99,19 +101,21 @@ test('reports a socket path that is not a socket', async () => {
   await writeFile(path, '');
   expect((await failure(ask(path))).message).toMatch(/is no longer running/);
   const beneath = await failure(ask(join(path, 'e2d.sock')));
-  expect(beneath.message).toMatch(/cannot be used \(.*ENOTDIR/);
+  expect(beneath.message).toMatch(/Cannot use the control socket .*: .*ENOTDIR/);
 });
 
 test('times out if the node does not respond', async () => {
   const path = await node(() => undefined);
   const error = await failure(ask(path, 50));
   expect(error.code).toBe('E2D_CONTROL_TIMEOUT');
-  expect(error.message).toMatch(/did not answer at .* within 0\.05 s\.$/);
+  expect(error.message).toMatch(/e2d at .* did not respond within 0\.05 s\.$/);
 });
 
 test('reports a connection that closes before the response', async () => {
   const path = await node((socket) => socket.end('{"result":'));
-  expect((await failure(ask(path))).message).toMatch(/closed .* before it had answered/);
+  expect((await failure(ask(path))).message).toMatch(
+    /closed the connection at .* without responding/,
+  );
 });
 
 test.each(['SSH-2.0-x\n', '42\n', 'null\n', '{}\n', '[]\n'])(
@@ -158,7 +162,7 @@ describe('the checks before a request is sent', () => {
     await chmod(folder, mode);
     const error = await failure(ask(path));
     expect(error.code).toBe('E2D_CONTROL_UNTRUSTED');
-    expect(error.message).toContain(`others may write to ${folder}`);
+    expect(error.message).toContain(`${folder} is writable by other users`);
     expect(told).toEqual([]);
   });
 
@@ -167,7 +171,7 @@ describe('the checks before a request is sent', () => {
     await chown(path, somebody, somebody);
     const error = await failure(ask(path));
     expect(error.code).toBe('E2D_CONTROL_UNTRUSTED');
-    expect(error.message).toContain(`${path} belongs to user 12345`);
+    expect(error.message).toContain(`${path} is owned by user 12345`);
     expect(told).toEqual([]);
   });
 

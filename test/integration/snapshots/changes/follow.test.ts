@@ -221,7 +221,7 @@ test('a diverged history is not appended to the change log', async () => {
   await etcd.put('/i', 'that goes on');
   const beyond = await etcd.node();
   await waitFor('the end', () => beyond.told.at(-1)?.ended !== undefined);
-  expect(beyond.told.at(-1)?.ended).toMatch(/is not what is stored$/);
+  expect(beyond.told.at(-1)?.ended).toMatch(/differs from the one in the backup store$/);
   expect(beyond.keeper.abandonedId).toBe('third');
 });
 

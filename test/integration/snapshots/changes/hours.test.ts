@@ -102,7 +102,7 @@ test('the hourly hash from etcd verifies the changes before it', async () => {
   expect(liveHash?.revision).toBeGreaterThan(record.revision);
   expect(await prove()).toMatchObject({
     exit: 0,
-    out: expect.stringContaining(`its hash at revision ${liveHash?.revision} is the one recorded`),
+    out: expect.stringContaining(`the hash at revision ${liveHash?.revision} matches`),
   });
 });
 
@@ -187,7 +187,7 @@ test('a hash that cannot be compared neither verifies a snapshot nor clears an e
     expect(await prove()).toMatchObject({ exit: 1 });
     return listed(folder);
   };
-  expect(await proveAs('3.4.1')).toContain('not compared');
+  expect(await proveAs('3.4.1')).toContain('inconclusive');
   expect(await proveAs(record.etcdVersion)).toContain('FAILED');
   expect(await proveAs('3.4.1')).toContain('FAILED');
 });

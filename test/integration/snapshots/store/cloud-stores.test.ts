@@ -129,8 +129,8 @@ test('missing Google credentials are reported with a remedy', async () => {
 });
 
 test.each([
-  ['', /nothing says in which storage account it is/],
-  ['AccountKey=secret', /AZURE_STORAGE_CONNECTION_STRING is no connection string\.$/],
+  ['', /no storage account is configured/],
+  ['AccountKey=secret', /AZURE_STORAGE_CONNECTION_STRING is not a valid connection string\.$/],
 ])(
   'an Azure container without a valid account is a config error: "%s"',
   async (connection, message) => {

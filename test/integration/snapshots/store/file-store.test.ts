@@ -104,7 +104,7 @@ describe('a missing directory', () => {
     };
     await expect(objects.list('', { signal })).rejects.toMatchObject({
       code: 'E2D_STORE_FAILED',
-      message: expect.stringContaining('came or went'),
+      message: expect.stringContaining('was mounted or unmounted'),
     });
     expect(await objects.list('', anyTime())).toEqual([]);
   });

@@ -183,7 +183,7 @@ test('missing credentials are reported with a remedy', async () => {
   const { objects } = await openStore(server, { accessKey: null });
   await expect(objects.list('', bounds())).rejects.toMatchObject({
     code: 'E2D_STORE_DENIED',
-    remedy: expect.stringContaining('Give credentials'),
+    remedy: expect.stringContaining('Provide credentials'),
   });
 });
 

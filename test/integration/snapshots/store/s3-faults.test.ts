@@ -43,7 +43,7 @@ describe('S3 error responses', () => {
       for (const [at, end] of ends.entries()) {
         expect(end).toMatchObject({ status: 'rejected', reason: { code } });
         const { message } = (end as PromiseRejectedResult).reason as Error;
-        expect(message).toContain(`s3://backups/prod/etcd cannot ${acts[at]?.[0]}: `);
+        expect(message).toContain(`s3://backups/prod/etcd: cannot ${acts[at]?.[0]}: `);
         expect(message).not.toContain(KEY.secret);
       }
     },

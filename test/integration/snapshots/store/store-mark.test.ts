@@ -43,14 +43,14 @@ test('a bare mount point is not the store that was used there, and takes nothing
   await rename(share, `${share}.away`);
   await mkdir(share);
   const late = catalogue.store.objects.create('late', bodyOf('x'), bounds());
-  await expect(late).rejects.toThrow('its disk came or went');
+  await expect(late).rejects.toThrow('its disk was mounted or unmounted');
   const remembered = await markPathOf(node);
   for (const one of [catalogue, open()]) {
     await expect(one.list(bounds())).rejects.toMatchObject({
       code: 'E2D_STORE_STRANGE',
       message: expect.stringContaining(`remove ${remembered}.`),
     });
-    await expect(one.mark(bounds())).rejects.toThrow('is its disk or share mounted?');
+    await expect(one.mark(bounds())).rejects.toThrow('Check that its disk or share is mounted');
   }
   expect(await readdir(share)).toEqual([]);
   await rm(share, { recursive: true });
@@ -63,7 +63,9 @@ test('a different backup store at the same path is refused until the node’s re
   await rm(share, { recursive: true });
   await mkdir(share);
   await markStore(openFileStore(share).objects, bounds());
-  await expect(open().list(bounds())).rejects.toThrow('is another snapshot store');
+  await expect(open().list(bounds())).rejects.toThrow(
+    'is not the backup store that this node used before',
+  );
   await rm((await markPathOf(node)) ?? '');
   await open().list(bounds());
   expect((await readMark(node))?.store).not.toBeNull();
@@ -80,7 +82,7 @@ test('a backup store that lacks the newest known snapshot is reported as a probl
   const { unknown, problems } = await open().list(bounds());
   expect(unknown).toMatchObject([{ lineage: 'l1', isOwn: true, isBroken: false }]);
   expect(problems).toEqual([
-    expect.stringMatching(/000000000007-abcdef.* is gone or cut short: .*older copy/),
+    expect.stringMatching(/000000000007-abcdef.* is missing or truncated\. .*older copy/),
   ]);
 });
 
@@ -118,7 +120,9 @@ test('S1: after a move to another backup store, the newest snapshot of the old o
   const url = `file://${other}`;
   const use = { url, node, onProblem: () => undefined };
   const { objects } = openFileStore(other);
-  const problem = expect.stringContaining(`was in file://${share}, and is not in this store`);
+  const problem = expect.stringContaining(
+    `was in file://${share} and is missing from this backup store`,
+  );
   const list = () => new Catalogue(openFileStore(other), recogniser(use)).list(bounds());
   expect((await list()).problems).toEqual([problem]);
   await markStore(objects, bounds());

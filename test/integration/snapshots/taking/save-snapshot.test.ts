@@ -178,7 +178,7 @@ describe('a snapshot of a real etcd', () => {
         },
       }),
     };
-    await expect(saveSnapshot(optionsFor(stuck))).rejects.toThrow('etcd answers nobody');
+    await expect(saveSnapshot(optionsFor(stuck))).rejects.toThrow('etcd is unresponsive');
     await defragmented;
     await endpoint.linearizableRead({ timeoutMs: 60_000 });
   });
