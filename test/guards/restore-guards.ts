@@ -158,7 +158,7 @@ export const restoreGuards: readonly Guard[] = [
     without: 'if (page === null)',
     caughtBy: {
       file: 'test/integration/snapshots/store/s3-faults.test.ts',
-      test: 'is no empty store, and stores nothing',
+      test: 'is not mistaken for an empty store, and accepts no writes',
     },
   },
   {

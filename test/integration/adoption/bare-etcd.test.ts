@@ -57,7 +57,7 @@ describe.each(folders)('the etcd of %s', (programs) => {
     const [first, , third] = cluster.nodes as [TestNode, TestNode, TestNode];
     await third.killEtcd();
     await waitUntil(async () => /n3 .*stays a member/.test(JSON.stringify(await first.report())), {
-      what: 'a node says that the lost member stays',
+      what: 'a node reports that the lost member is kept',
       withinMs: 40_000,
       explain: () => cluster.explain(),
     });

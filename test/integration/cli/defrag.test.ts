@@ -19,7 +19,10 @@ beforeAll(async () => {
   endpoints.close();
   const knowsDisks = async () =>
     (await cluster.node(0).report()).peers.filter((peer) => peer.diskFreeBytes).length === 2;
-  await waitUntil(knowsDisks, { what: 'n1 knows the disks of its peers', withinMs: 60_000 });
+  await waitUntil(knowsDisks, {
+    what: 'n1 knows the free disk space of its peers',
+    withinMs: 60_000,
+  });
 });
 afterAll(() => cluster.destroy());
 

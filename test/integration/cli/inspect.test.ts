@@ -155,7 +155,11 @@ describe('e2d inspect reports a clear error for', () => {
 
   test.each([
     ['another program', 'HTTP/1.1 400 Bad Request\r\n', 'Cannot parse the response from /'],
-    ['another report', '{"result":{"node":1}}\n', 'Cannot parse the response from e2d at'],
+    [
+      'an unknown report format',
+      '{"result":{"node":1}}\n',
+      'Cannot parse the response from e2d at',
+    ],
   ])('an unexpected response (%s)', async (_, answer, sentence) => {
     const close = await impostor(answer);
     const { exit, out, err } = await e2d();
@@ -237,7 +241,7 @@ describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
     const code = await waitUntil(
       async () => (await readFile(join(folder, 'code'), 'utf8')) || null,
       {
-        what: 'e2d inspect has ended',
+        what: 'e2d inspect has exited',
         withinMs: 30_000,
       },
     );

@@ -75,35 +75,31 @@ test('status and metrics work through the remote admin API', async () => {
 });
 
 test.each([
-  ['one that stands for no role', () => ({ shown: nobody }), /grants no role/],
-  ['a wrong authority', () => ({ authority: other }), /is not trusted: .*certificate/],
+  ['a certificate without a role', () => ({ shown: nobody }), /grants no role/],
+  ['a wrong CA', () => ({ authority: other }), /is not trusted: .*certificate/],
   [
     'a name that is not in the certificate',
     () => ({ endpoint: `localhost:${remote.port}` }),
     /is not trusted: .*altnames/,
   ],
   [
-    'a key of another certificate',
+    'a key that does not match the certificate',
     () => ({ shown: { ...viewer, key: nobody.key } }),
     /Cannot load --ca-cert, --client-cert and --client-key: /,
   ],
   [
-    'an authority that is none',
+    'an empty CA file',
     () => ({ authority: file('empty.crt', '') }),
     /Cannot load --ca-cert, --client-cert and --client-key: /,
   ],
   [
-    'files that are not there',
+    'a missing file',
     () => ({ shown: { ...viewer, cert: join(folder, 'no.crt') } }),
     /no\.crt cannot be used/,
   ],
+  ['a closed port', () => ({ endpoint: `${host}:1` }), /Connection refused at 127\.0\.0\.1:1\./],
   [
-    'a port where nobody is',
-    () => ({ endpoint: `${host}:1` }),
-    /Connection refused at 127\.0\.0\.1:1\./,
-  ],
-  [
-    'a name that nobody has',
+    'an unknown host name',
     () => ({ endpoint: 'nobody.invalid' }),
     /Cannot query the node at nobody\.invalid:7981: /,
   ],

@@ -193,10 +193,10 @@ describe('e2d restore', () => {
   });
 
   test.each([
-    ['no word on a terminal or in flags', [], /confirmation without a terminal/, 2],
+    ['no terminal and no confirmation flags', [], /confirmation without a terminal/, 2],
     ['--yes alone', ['--yes'], /confirmation without a terminal/, 2],
     [
-      'another lineage',
+      'a wrong lineage',
       ['--yes', '--lineage=l-9'],
       /--lineage l-9 does not match the cluster's lineage l-1/,
       1,

@@ -47,7 +47,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
 
   const answered = (pattern: RegExp) =>
     waitUntil(async () => pattern.test((await ctl('list-commands')).err), {
-      what: `a command is answered by ${pattern}`,
+      what: `the response to a command matches ${pattern}`,
       withinMs: 15_000,
       explain: () => node.explain(),
     });
@@ -58,7 +58,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
         const found: object = JSON.parse(readFileSync(join(store, path), 'utf8'));
         return Object.entries(expected).every(([key, value]) => Reflect.get(found, key) === value);
       },
-      { what: `${path} says ${JSON.stringify(expected)}`, withinMs: 15_000 },
+      { what: `${path} contains ${JSON.stringify(expected)}`, withinMs: 15_000 },
     );
 
   test('ignores a command that is older than the cluster', async () => {
@@ -78,7 +78,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     const { etcdPid } = node;
     rmSync(join(store, created));
     await waitUntil(() => readFileSync(join(store, created), 'utf8').includes('timestamp'), {
-      what: 'it is marked anew',
+      what: 'the marker is written again',
       withinMs: 15_000,
     });
     expect(node.etcdPid).toBe(etcdPid);
@@ -96,7 +96,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     );
     await ctl('-member-count=3', 'configure-cluster');
     await waitUntil(async () => (await node.report()).cluster.wantedSize === 3, {
-      what: 'three members are ordered',
+      what: 'the desired size is three',
       withinMs: 15_000,
       explain: () => node.explain(),
     });
@@ -122,7 +122,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     const { lineage } = (await node.report()).cluster;
     await ctl('--lineage', String(lineage), 'restore-backup', backup);
     await waitUntil(async () => (await node.report()).cluster.lineage !== lineage, {
-      what: 'the cluster has gone back',
+      what: 'the cluster is rolled back',
       withinMs: 30_000,
       explain: () => node.explain(),
     });

@@ -121,7 +121,7 @@ describe('the control socket', () => {
   });
 
   test.each([
-    ['no JSON', 'hello\n', 'could not be processed'],
+    ['invalid JSON', 'hello\n', 'could not be processed'],
     ['no method', '{}\n', 'could not be processed'],
   ])('refuses a request with %s and says why', async (_, request, sentence) => {
     expect(await ask(request)).toContain(sentence);
@@ -197,7 +197,7 @@ class ModeWatch {
   async hasSeenMore(): Promise<void> {
     const before = this.#count;
     await waitUntil(() => Atomics.load(this.#seen, 0) > before, {
-      what: 'the mode of the socket was seen',
+      what: "the socket's mode was observed",
       withinMs: 10_000,
     });
     this.#count = Atomics.load(this.#seen, 0);

@@ -186,7 +186,7 @@ test('over TLS it requires no client certificate, and serves a renewed certifica
   expect(await shown()).toBe('first');
   issue('second');
   await waitUntil(async () => (await shown()) === 'second', {
-    what: 'the new certificate is shown',
+    what: 'the new certificate is served',
     withinMs: 10_000,
   });
 });
@@ -239,13 +239,13 @@ test('a real node serves its health routes, and recreates a deleted control sock
   const paths = ['/readyz', '/startupz', '/leader', '/member'];
   const all = async () => Promise.all(paths.map(status));
   await waitUntil(async () => (await all()).every((one) => one === 200), {
-    what: 'the node is ready, leads and votes',
+    what: 'the node is ready, a voter and the leader',
     withinMs: 20_000,
   });
   // e2d may be writing to the directory at the same time, hence the retries.
   rmSync(join(node.dataDir, 'e2d'), { recursive: true, maxRetries: 10 });
   await waitUntil(async () => (await node.report()).node.pid === node.e2dPid, {
-    what: 'it answers at its socket again, though somebody has cleared the state dir',
+    what: 'e2d responds on its socket again after the state directory was cleared',
     withinMs: 20_000,
   });
 });
@@ -260,7 +260,7 @@ test('S24: a leader that was frozen does not claim leadership after another node
     const answers = await Promise.all(nodes.map(leads));
     return nodes.find((_, at) => answers[at]) ?? null;
   };
-  const led = { what: 'somebody leads', withinMs: 20_000 };
+  const led = { what: 'there is a leader', withinMs: 20_000 };
   const former = await waitUntil(() => find(cluster.nodes), led);
   former.freeze();
   await waitUntil(() => find(cluster.nodes.filter((node) => node !== former)), led);

@@ -146,7 +146,7 @@ describe('the remote admin API', () => {
   test.each([
     ['no organization', []],
     ['another organization', ['e2d']],
-    ['one that only looks alike', ['e2d:operators ', 'E2D:OPERATORS', 'e2d:operator']],
+    ['similar organization names', ['e2d:operators ', 'E2D:OPERATORS', 'e2d:operator']],
     ['a role in the name', ['CN=e2d:operators', 'x\nO=e2d:operators']],
   ])('gives no role to a certificate with %s', async (_, organizations) => {
     const port = await start();
@@ -160,9 +160,9 @@ describe('the remote admin API', () => {
 
   test.each([
     ['no certificate', {}, /no client certificate was presented/],
-    ['one of another authority', shown(foreign()), /was rejected \(/],
-    ['one that has run out', shown(expired()), /was rejected \(CERT_HAS_EXPIRED\)/],
-    ['one for servers', shown(serverOnly()), /was rejected \(/],
+    ['signed by another CA', shown(foreign()), /was rejected \(/],
+    ['expired', shown(expired()), /was rejected \(CERT_HAS_EXPIRED\)/],
+    ['valid only for servers', shown(serverOnly()), /was rejected \(/],
   ])('refuses a bad client certificate: %s', async (_, more: ConnectionOptions, sentence) => {
     const port = await start();
     const answer = await askFor(port, 'status', more);
@@ -191,7 +191,10 @@ describe('the remote admin API', () => {
     const socket = createConnection({ host, port }).on('error', () => undefined);
     socket.end('GET / HTTP/1.1\r\n\r\n');
     await new Promise((resolve) => socket.resume().on('close', resolve));
-    await waitUntil(() => turnedAway.length > 0, { what: 'it is told', withinMs: 5_000 });
+    await waitUntil(() => turnedAway.length > 0, {
+      what: 'the failed handshake is reported',
+      withinMs: 5_000,
+    });
     expect(turnedAway[0]).toMatch(/^TLS handshake with 127\.0\.0\.1 failed: .*http request.*\.$/);
   });
 
@@ -227,7 +230,7 @@ describe('the remote admin API', () => {
         const serial = await serialOf();
         return serial === before ? null : serial;
       },
-      { what: 'another certificate is shown', withinMs: 10_000 },
+      { what: 'the new certificate is served', withinMs: 10_000 },
     );
     await writeFile(files.certFile, 'no certificate');
     // Between the two file writes, the server may also have reported a mismatched pair.
@@ -235,7 +238,7 @@ describe('the remote admin API', () => {
       troubles.some((one) =>
         /keeps using its previous certificate: .*server\.crt .*no cert/.test(one),
       );
-    await waitUntil(told, { what: 'the trouble is told', withinMs: 10_000 });
+    await waitUntil(told, { what: 'the error is reported', withinMs: 10_000 });
     expect(await serialOf()).toBe(renewed);
     expect(await askFor(port, 'status', shown(viewer))).toContain('well');
     await writeServer(authority.issue('server', [host]));
@@ -274,7 +277,7 @@ describe('the remote admin API', () => {
     // An authenticated client is limited to its own quota, and cannot use the quota for
     // unauthenticated connections.
     await waitUntil(() => idle.filter((socket) => !socket.destroyed).length <= 16, {
-      what: 'the oldest have given way',
+      what: 'the oldest connections are closed',
       withinMs: 2_000,
     });
     for (const socket of [...strangers, ...idle]) socket.destroy();

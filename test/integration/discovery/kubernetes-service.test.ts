@@ -12,7 +12,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 const authority = new CertificateAuthority('kubernetes');
 const core = '/api/v1/namespaces/kube-system';
 const slices = '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices';
-const soon = { what: 'Kubernetes is told', withinMs: 10_000 };
+const soon = { what: 'Kubernetes has received the change', withinMs: 10_000 };
 let server: KubernetesServer;
 let accountDir: string;
 

@@ -197,12 +197,12 @@ test.each([
   ['two keys', () => table({ id: serial(), name: text().primary() }), 'this one has 2'],
   ['a name', () => table({ id: serial(), 'a b': text() }), '"a b" is not a valid column name'],
   [
-    'an index that is there twice',
+    'a duplicate index',
     () => table({ id: serial(), name: text().index() }, { indexes: [['name']] }),
     'name is declared twice',
   ],
   [
-    'an unknown index',
+    'an index on an unknown column',
     () => table({ id: serial() }, { indexes: [['x' as 'id']] }),
     'does not exist',
   ],

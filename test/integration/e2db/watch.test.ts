@@ -30,7 +30,7 @@ describe('a watch', () => {
     both.add(live.subscribe((rows) => results.push(rows.length)));
     onTestFinished(() => both.unsubscribe());
     const isReady = () => seen.length === 1 && results.length === 1;
-    await waitUntil(isReady, { what: 'both watch', withinMs: 5_000, everyMs: 5 });
+    await waitUntil(isReady, { what: 'both watches have started', withinMs: 5_000, everyMs: 5 });
     await db.people.insert({ ...ada, name: 'x', team: 'x' });
     await db.people.update(2, { team: 'core' });
     await db.people.update(1, { age: 1 });
@@ -75,7 +75,7 @@ describe('a watch', () => {
     const subscription = query.watch().subscribe(({ revision }) => revisions.push(revision));
     onTestFinished(() => subscription.unsubscribe());
     // A transaction before the first read would be part of the reset, and not a change.
-    await waitUntil(() => revisions.length > 0, { what: 'it watches', withinMs: 5_000 });
+    await waitUntil(() => revisions.length > 0, { what: 'the watch has started', withinMs: 5_000 });
     await db.tx((t) => t.people.insertMany([ada, { ...ada, name: 'Bob' }]));
     const since = await waitUntil(() => revisions[1], {
       what: 'a change is seen',
@@ -105,7 +105,11 @@ describe('a watch', () => {
     const watch = db.people.find().watch();
     const subscription = watch.subscribe((change) => seen.push(change.type));
     onTestFinished(() => subscription.unsubscribe());
-    await waitUntil(() => seen.length === 1, { what: 'it watches', withinMs: 5_000, everyMs: 5 });
+    await waitUntil(() => seen.length === 1, {
+      what: 'the watch has started',
+      withinMs: 5_000,
+      everyMs: 5,
+    });
     await etcd().kill();
     const insert = db.people.insert(ada);
     etcd().restart();

@@ -66,7 +66,12 @@ describe('a bin dir', () => {
     ['has no etcdctl', { version: '3.6.1', without: ['etcdctl'] }, {}, 'etcdctl is missing'],
     ['is too old', { version: '3.3.27' }, {}, 'is etcd 3.3.27, which is too old'],
     ['is broken', { version: '3.6.1', behaviour: 'exit 3' }, {}, 'failed to run'],
-    ['is of another version', { version: '3.5.9' }, { version: '3.6' }, 'version 3.6 is required'],
+    [
+      'has a different version',
+      { version: '3.5.9' },
+      { version: '3.6' },
+      'version 3.6 is required',
+    ],
   ] as const)('that %s is an error, with no fallback', async (_, fake, asked, reason) => {
     await using here = await machine();
     if (fake !== null) await here.putInBinDir(fake);

@@ -72,7 +72,7 @@ test.concurrent.each(killPoints(crashPoints))(
           });
           return outcome.kind !== 'busy' && outcome;
         },
-        { what: 'the lock passes on', withinMs: 20_000 },
+        { what: 'the lock passes to the next holder', withinMs: 20_000 },
       );
       expect(next.kind).toBe(calls < 6 ? 'done' : 'refused');
       const { members } = await endpoint.memberList();

@@ -99,7 +99,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     expect(await endpoint.transfers()).toBe(1);
     reader.abort();
     const isOver = async () => (await endpoint.transfers()) === 0;
-    await waitUntil(isOver, { what: 'the copy is given up', withinMs: 10_000 });
+    await waitUntil(isOver, { what: 'the copy is abandoned', withinMs: 10_000 });
   });
 
   test('is contacted directly, ignoring proxy environment variables', async () => {
@@ -151,7 +151,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
         const status = await last.status();
         return status.alarms.length > 0 && status.alarms;
       },
-      { what: 'the alarm is told', withinMs: 5_000, everyMs: 20 },
+      { what: 'the alarm is reported', withinMs: 5_000, everyMs: 20 },
     );
     expect(alarms).toEqual([{ memberId, kind: 'nospace' }]);
     await expect(last.put('/full', '1')).rejects.toMatchObject({ code: 'no-space' });
@@ -183,7 +183,7 @@ test('only the leader can transfer leadership', async () => {
     await expect(asked.moveLeader(toId)).rejects.toMatchObject({ code: 'not-leader' });
     await open(cluster.member(leader).clientUrl).moveLeader(toId);
     await waitUntil(async () => (await asked.status()).leaderId === toId, {
-      what: 'the follower leads',
+      what: 'the follower is the leader',
       withinMs: 5_000,
     });
   } finally {
@@ -259,7 +259,7 @@ describe('a cluster that loses members', () => {
       const { leaderId } = await endpoint.status();
       return leaderId === null;
     };
-    await waitUntil(noLeader, { what: 'the leader is missed', withinMs: 30_000 });
+    await waitUntil(noLeader, { what: 'the loss of the leader is detected', withinMs: 30_000 });
     for (const call of [
       () => endpoint.linearizableRead(),
       () => endpoint.memberList(),

@@ -119,7 +119,7 @@ async function settled(): Promise<void> {
       await endpoint.remove(left?.id ?? (await endpoint.addLearner([probe])).memberId);
       return true;
     },
-    { what: 'etcd lets members be changed', withinMs: 30_000 },
+    { what: 'etcd accepts member changes', withinMs: 30_000 },
   );
 }
 
@@ -284,7 +284,7 @@ describe('growing from one member', () => {
       holder: 'dead',
     });
     await waitUntil(async () => (await changeMembership(add, deps)).kind === 'done', {
-      what: 'the lock passes on',
+      what: 'the lock passes to the next holder',
       withinMs: 20_000,
     });
     expect(performance.now() - takenAt).toBeGreaterThan(8_000);

@@ -85,8 +85,8 @@ describe('the record of a restored cluster (S5)', () => {
 
   test.each([
     ['there is none', null],
-    ['there is something else', 'no record'],
-    ['it is of another shape', { lineage: 7 }],
+    ['it is not a record', 'no record'],
+    ['it has an invalid structure', { lineage: 7 }],
   ])('is written if the old record is unusable: %s', async (_, old) => {
     if (old !== null) await putOldRecord(old);
     const written = await writeRestoredRecord(endpoint, { record, restored });

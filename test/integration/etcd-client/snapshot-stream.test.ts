@@ -56,9 +56,9 @@ describe('a snapshot stream', () => {
   });
 
   test.each([
-    ['without the hash behind the database', [first, second], 'unexpected-answer'],
+    ['without the trailing hash', [first, second], 'unexpected-answer'],
     ['in the middle of a message', [first, second.subarray(0, 999)], 'unexpected-answer'],
-    ['with more than it announced', [first, second, trailer, trailer], 'unexpected-answer'],
+    ['with more bytes than it announced', [first, second, trailer, trailer], 'unexpected-answer'],
   ])('fails when it ends %s, although etcd reports success', async (_, messages, code) => {
     const server = await serve((call) => {
       const end = beginAnswer(call);

@@ -22,7 +22,7 @@ beforeAll(async () => {
   const member = await cluster.addBlank('https');
   member.start('new', initialClusterOf(cluster.members), ['--auto-tls']);
   const certificate = join(member.dataDir, 'fixtures', 'client', 'cert.pem');
-  const made = { what: 'etcd has made its certificate', withinMs: 20_000 };
+  const made = { what: 'etcd has created its certificate', withinMs: 20_000 };
   ca = await waitUntil(async () => {
     // etcd creates the file before it writes the certificate.
     const content = await readFile(certificate);

@@ -27,7 +27,7 @@ beforeAll(async () => {
     return content.includes('END CERTIFICATE') && content;
   };
   ca = await waitUntil(readWhole, {
-    what: 'etcd has made its certificate',
+    what: 'etcd has created its certificate',
     withinMs: 20_000,
   });
 });

@@ -213,5 +213,5 @@ test('the hurry signal skips the grace period', async () => {
   const stopping = etcd.stop({ graceMs: 120_000, hurry: hurry.signal });
   hurry.abort();
   expect((await stopping).signal).toBe('SIGKILL');
-  await waitUntil(() => !isRunning(etcd.pid), { what: 'etcd is gone', withinMs: 1000 });
+  await waitUntil(() => !isRunning(etcd.pid), { what: 'etcd has exited', withinMs: 1000 });
 });

@@ -33,7 +33,10 @@ export class Place {
 
   async clear(): Promise<void> {
     for (const pid of this.etcdPids()) signal(pid, 'SIGKILL');
-    await waitUntil(() => this.etcdPids().length === 0, { what: 'etcd is gone', withinMs: 10_000 });
+    await waitUntil(() => this.etcdPids().length === 0, {
+      what: 'etcd has exited',
+      withinMs: 10_000,
+    });
     rmSync(this.dir, { recursive: true, force: true });
   }
 }

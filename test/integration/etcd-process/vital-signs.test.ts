@@ -11,7 +11,7 @@ test('a process stopped by SIGSTOP is distinguished from a running one', async (
   expect(await conditionOf(pid)).toBe('other');
   child.kill('SIGSTOP');
   await waitUntil(async () => (await conditionOf(pid)) === 'stopped', {
-    what: 'the process is seen to be stopped',
+    what: 'the process is reported as stopped',
     withinMs: 5_000,
   });
 });

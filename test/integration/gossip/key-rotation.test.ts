@@ -90,7 +90,7 @@ async function start(own: readonly Buffer[]): Promise<KeyedNode> {
 async function formed(): Promise<void> {
   for (let index = 0; index < 3; index += 1) await start([oldKey]);
   await waitUntil(() => nodes.every((node) => node.gossip.view().members.size === 3), {
-    what: 'all know one another',
+    what: 'all nodes know each other',
     withinMs: 10_000,
     everyMs: 5,
   });
@@ -103,7 +103,7 @@ async function give(node: KeyedNode, keys: readonly Buffer[]): Promise<void> {
       const held = node.keys.keyring.keys.map((key) => key.export().toString('hex'));
       return held.join() === keys.map((key) => key.toString('hex')).join();
     },
-    { what: 'the node follows its file', withinMs: 10_000, everyMs: 5 },
+    { what: 'the node has reloaded its key file', withinMs: 10_000, everyMs: 5 },
   );
 }
 
@@ -126,7 +126,7 @@ describe('the gossip keys of three nodes', () => {
     // A node that has only the new key can now join.
     const fourth = await start([newKey]);
     await waitUntil(() => fourth.gossip.view().members.size === 4, {
-      what: 'a node with the new key is taken in',
+      what: 'a node with the new key has joined',
       withinMs: 10_000,
       everyMs: 5,
     });
@@ -139,7 +139,7 @@ describe('the gossip keys of three nodes', () => {
     await give(first, [newKey]);
     const wrong = ({ problems }: KeyedNode) => problems.filter(({ code }) => code === 'wrongKey');
     await waitUntil(() => wrong(first).length > 0 && wrong(second).length > 0, {
-      what: 'both say it',
+      what: 'both nodes report it',
       withinMs: 10_000,
       everyMs: 5,
     });

@@ -190,7 +190,7 @@ describe('an incompatible serf pool', () => {
     gossip.problems$.subscribe(({ code, message }) => problems.push(`${code}: ${message}`));
     await gossip.start();
     await waitUntil(() => first.log.split('No installed keys').length > 4, {
-      what: 'serf turned us away several times',
+      what: 'serf has rejected our node several times',
       withinMs: 10_000,
       explain: () => first.log,
     });

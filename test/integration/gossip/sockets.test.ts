@@ -101,7 +101,7 @@ test('replaying the encrypted packets of a dead node does not revive it', async 
   await waitForAlive([first, second], 2);
   second.gossip.setMetadata(Uint8Array.of(2));
   await waitUntil(() => first.gossip.view().members.get('n2')?.meta[0] === 2, {
-    what: 'n1 has heard news of n2',
+    what: 'n1 has received an update from n2',
     withinMs: 5000,
   });
   await second.gossip.stop();
@@ -114,7 +114,7 @@ test('replaying the encrypted packets of a dead node does not revive it', async 
   const to = { addr: first.bind.addr, port: first.port };
   for (const { bytes } of second.tap.sent) await sendDatagram(bytes, to, second.bind.addr);
   await waitUntil(() => first.tap.received >= before + second.tap.sent.length, {
-    what: 'n1 has read all of it',
+    what: 'n1 has read all the data',
     withinMs: 5000,
   });
   expect(first.events.slice(length)).toEqual([]);
@@ -153,14 +153,14 @@ describe.each([
     await waitUntil(
       () =>
         [first, third].every(({ gossip }) => gossip.view().members.get('n2')?.meta.length === 4),
-      { what: 'both others have the news', withinMs: 1000, everyMs: 1 },
+      { what: 'both peers have the update', withinMs: 1000, everyMs: 1 },
     );
 
     await second.gossip.stop();
     await waitUntil(
       () =>
         [first, third].every(({ gossip }) => gossip.view().members.get('n2')?.state === 'failed'),
-      { what: 'both others see it failed', withinMs: 5000, everyMs: 5 },
+      { what: 'both peers see the node as failed', withinMs: 5000, everyMs: 5 },
     );
     const again = await start({
       name: 'n2',
@@ -173,7 +173,7 @@ describe.each([
     expect(await again.gossip.leave(60_000)).toBe(true);
     await waitUntil(
       () => [first, third].every(({ gossip }) => gossip.view().members.get('n2')?.state === 'left'),
-      { what: 'both others see it left', withinMs: 1000, everyMs: 1 },
+      { what: 'both peers see that the node has left', withinMs: 1000, everyMs: 1 },
     );
   });
 
@@ -195,7 +195,7 @@ describe.each([
     await waitForAlive([first, second], 2);
     await waitForAlive(strangers.slice(0, 2), 2);
     const isTold = () => first.gossip.standingProblems().some(({ code }) => code === 'otherPool');
-    await waitUntil(isTold, { what: 'x1 has turned a stranger away', withinMs: 5000, everyMs: 5 });
+    await waitUntil(isTold, { what: 'x1 has rejected a foreign node', withinMs: 5000, everyMs: 5 });
     for (const { gossip } of strangers) {
       await expect.poll(() => gossip.silentAddresses()).toContain(first.address);
     }

@@ -68,7 +68,7 @@ async function start(files: TlsFiles, caKeyFile: string | null = null) {
     const run = clock.due;
     clock.due = null;
     run?.();
-    await waitUntil(() => clock.due !== null, { what: 'it has looked', withinMs: 5_000 });
+    await waitUntil(() => clock.due !== null, { what: 'the check has finished', withinMs: 5_000 });
   };
   return { clock, said, watch, look };
 }

@@ -35,7 +35,7 @@ test('a cluster outlives its first certificates, and starts trusting another CA'
     },
   );
   await waitUntil(() => first.every((one) => Date.parse(one.validTo) < Date.now()), {
-    what: 'all of the first ones have run out',
+    what: 'all original certificates have expired',
     withinMs: 2 * lifeMs,
   });
   expect(cluster.nodes.map(({ etcdPid }) => etcdPid)).toEqual(pids);

@@ -217,7 +217,7 @@ test('--drop-old removes the old CA, and repeating the command changes nothing',
 test('an aborted rotation keeps the previous CA', async () => {
   const begun = rotate(...to('third', 'next'));
   await waitUntil(async () => JSON.stringify(await status()).includes('trust-both'), {
-    what: 'it has begun',
+    what: 'the rotation has started',
     withinMs: 10_000,
   });
   const aborted = await rotate('--abort');

@@ -26,7 +26,7 @@ test('an etcd whose certificate lacks its address is reported, and not treated a
   ]);
   const log = () => readFileSync(logFile, 'utf8');
   const serves = () => /serving client traffic securely/.test(log());
-  await waitUntil(serves, { what: 'it serves', withinMs: 20_000, explain: log });
+  await waitUntil(serves, { what: 'etcd is serving', withinMs: 20_000, explain: log });
 
   const [ca, own] = [authority.certificate, certificate].map((text) => Buffer.from(text));
   const shown = { ...(ca && { ca }), ...(own && { certificate: own }), key: Buffer.from(key) };
@@ -38,7 +38,11 @@ test('an etcd whose certificate lacks its address is reported, and not treated a
   const said: unknown[] = [];
   const following = host.follow({ warn: (sentence: unknown) => said.push(sentence) });
   onTestFinished(() => following.unsubscribe());
-  await waitUntil(() => said.length > 0, { what: 'it is told', withinMs: 10_000, explain: log });
+  await waitUntil(() => said.length > 0, {
+    what: 'a warning is logged',
+    withinMs: 10_000,
+    explain: log,
+  });
   expect(said).toEqual([expect.stringMatching(/does not match certificate's altnames.* --host/)]);
 
   const wishes: string[] = [];

@@ -51,7 +51,7 @@ test('reports that it would have replaced a dead member with a spare, and that t
     return [first, third].some(({ log }) => /would have removed member m1/.test(log));
   };
   await waitUntil(isKnownSnapshotMissing, {
-    what: 'e2d would have removed it',
+    what: 'e2d would have removed the member',
     withinMs: 60_000,
     everyMs: 300,
     explain: () => `${first.log}\n${third.log}\n${fourth.log}`,
@@ -65,7 +65,7 @@ test('reports that it would have replaced a dead member with a spare, and that t
   await waitUntil(
     async () => /had not done so by \S+, when the member came back/.test(await told()),
     {
-      what: 'the log tells that it is back',
+      what: 'the log shows that the member is back',
       withinMs: 20_000,
       everyMs: 2_000,
       explain: told,
@@ -102,7 +102,7 @@ test('reports an empty cluster that replaced a lost one, and then observes it', 
       const { cluster: now, node } = await shadow.report();
       return now.id !== before.cluster.id && /standing\.voting/.test(node.state);
     },
-    { what: 'it looks after the new one', withinMs: 40_000, explain: () => shadow.log },
+    { what: 'e2d observes the new cluster', withinMs: 40_000, explain: () => shadow.log },
   );
   await expect
     .poll(() => disagreements(shadow), { interval: 1_000 })

@@ -89,7 +89,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
     );
   }
   await waitUntil(() => cluster.nodes.every((node) => !existsSync(registerOf(node))), {
-    what: 'every node has seen the end of it',
+    what: 'every node has finished the migration',
     withinMs: 20_000,
     explain: explain(cluster),
   });
@@ -137,7 +137,7 @@ async function isListed(
       return lists.every((member) => member !== undefined && isSo(member));
     },
     {
-      what: `the members of ${nodes.map(({ name }) => name)} are listed so`,
+      what: `the member list shows the expected URLs for ${nodes.map(({ name }) => name)}`,
       withinMs: 30_000,
       explain: explain(cluster),
     },
@@ -153,7 +153,7 @@ async function answers(gateway: EtcdGateway): Promise<void> {
 
 async function hasWarning(node: TestNode, pattern: RegExp): Promise<void> {
   await waitUntil(async () => pattern.test((await node.report()).warnings.join('\n')), {
-    what: `the status of ${node.name} says ${pattern}`,
+    what: `the status of ${node.name} matches ${pattern}`,
     withinMs: 20_000,
     explain: () => node.explain(),
   });

@@ -48,7 +48,7 @@ function pair(role: 'server' | 'peer' | 'client', issue: Issue, authority = tls.
 describe('an unusable set of certificates is refused before anything starts', () => {
   test.each<readonly [string, () => readonly string[], RegExp]>([
     [
-      'a key of another certificate',
+      'a key that does not match the certificate',
       () => ['--server-key', tls.caKeyFile],
       /The private key \S+ca\.key does not match the certificate \S+-server\.crt\./,
     ],
@@ -63,12 +63,12 @@ describe('an unusable set of certificates is refused before anything starts', ()
       /The file \S+ca\.crt contains no readable private key\./,
     ],
     [
-      'an authority that did not sign',
+      'a certificate from another CA',
       () => pair('client', { usages: ['client'] }, new CertificateAuthority('stranger')),
       /The certificate \S+bad\.crt was not signed by any CA in \S+ca\.crt: its issuer is "CN=stranger"\./,
     ],
     [
-      'a bundle with a certificate that is no authority',
+      'a CA bundle that contains a leaf certificate',
       () => [
         '--ca-cert',
         tls.file(
@@ -79,27 +79,27 @@ describe('an unusable set of certificates is refused before anything starts', ()
       /The certificate "CN=leaf" in \S+bundle\.crt is not a CA certificate\./,
     ],
     [
-      'a server that may only be a client',
+      'a server certificate without serverAuth',
       () => pair('server', { usages: ['client'] }),
       /The certificate \S+bad\.crt cannot be used by a server: it lacks .* serverAuth\./,
     ],
     [
-      'a member that may only be a server',
+      'a peer certificate without clientAuth',
       () => pair('peer', { usages: ['server'] }),
       /The certificate \S+bad\.crt cannot be used by a client: it lacks .* clientAuth\./,
     ],
     [
-      'a client that may only be a server',
+      'a client certificate without clientAuth',
       () => pair('client', { usages: ['server'] }),
       /The certificate \S+bad\.crt cannot be used by a client: it lacks .* clientAuth\./,
     ],
     [
-      'a host that the certificate of the server does not name',
+      'a host that is missing from the server certificate',
       () => ['--client-addr', '127.9.9.9:2379'],
       /The certificate \S+-server\.crt is not valid for 127\.9\.9\.9: it lists only 127\.[\d.]+, 127\.0\.0\.1\./,
     ],
     [
-      'a host that the certificate of the member does not name',
+      'a host that is missing from the peer certificate',
       () => ['--peer-addr', '127.9.9.9:2380'],
       /The certificate \S+-peer\.crt is not valid for 127\.9\.9\.9: /,
     ],

@@ -243,7 +243,7 @@ describe('authentication is not enabled, and no user is created, if', () => {
     second.restart();
     third.restart();
     const awake = async () => (await enableAuth(request(etcd))).e2dUsers;
-    await waitUntil(awake, { what: 'users are demanded', withinMs: 20_000 });
+    await waitUntil(awake, { what: 'authentication is enabled', withinMs: 20_000 });
     // A follower forwards a promotion to the leader without the caller's identity, so it keeps
     // retrying until the deadline.
     const asked = etcd.cluster.clientUrls.map(async (url) => {

@@ -85,7 +85,7 @@ export class GuardedCluster {
         const told = (e2d as { readonly memberId: string }[]).map(({ memberId }) => memberId);
         return members.every(({ id }) => told.includes(id));
       },
-      { what: 'every e2d has told who it is', withinMs: 20_000 },
+      { what: 'every e2d has registered its user', withinMs: 20_000 },
     );
   }
 

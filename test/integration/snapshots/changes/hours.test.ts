@@ -91,7 +91,7 @@ async function followed() {
     prove: () =>
       callE2d('snapshot', 'verify', '--restore', '--snapshot-backup-url', `file://${folder}`),
     endedNow: () => told?.ended,
-    ended: () => waitUntil(() => told?.ended, { what: 'the chain ends', withinMs: 30_000 }),
+    ended: () => waitUntil(() => told?.ended, { what: 'the change log ends', withinMs: 30_000 }),
   };
 }
 
@@ -160,14 +160,14 @@ test('the change log ends if a segment is lost from the state directory', async 
   const spool = join(stateDir, 'changes');
   await endpoint.put('/waits', 'for the store');
   const isReady = async () => (await readdir(spool)).some((name) => /^\d+\.gz$/.test(name));
-  await waitUntil(isReady, { what: 'a segment lies ready', withinMs: 30_000 });
+  await waitUntil(isReady, { what: 'a segment is ready to upload', withinMs: 30_000 });
   await rm(spool, whileInUse);
   const hasEnded = async () => {
     await keeper.store(signal);
     await endpoint.put('/after', 'it');
     return endedNow();
   };
-  const why = await waitUntil(hasEnded, { what: 'the chain ends', withinMs: 30_000 });
+  const why = await waitUntil(hasEnded, { what: 'the change log ends', withinMs: 30_000 });
   expect(why).toBe('a segment was lost before it could be stored');
 });
 

@@ -224,10 +224,10 @@ test('a session name outside EC2 is denied with a remedy', async () => {
 });
 
 test.each([
-  ['as set', 'ap-south-1', 'us-west-2', 'fra1', 'ap-south-1'],
-  ['of the environment', null, 'us-west-2', 'fra1', 'us-west-2'],
-  ['of the URL', null, undefined, 'fra1', 'fra1'],
-  ['the customary one at another service', null, undefined, null, 'us-east-1'],
+  ['the configured one', 'ap-south-1', 'us-west-2', 'fra1', 'ap-south-1'],
+  ['taken from the environment', null, 'us-west-2', 'fra1', 'us-west-2'],
+  ['taken from the URL', null, undefined, 'fra1', 'fra1'],
+  ['the default for other services', null, undefined, null, 'us-east-1'],
 ])('the signing region is %s', async (_, region, environment, regionHint, expected) => {
   const { regionOf } = await import('../../../../src/backup/store/s3-region.ts');
   const { location, noSettings } = await import('./s3-fixture.ts');

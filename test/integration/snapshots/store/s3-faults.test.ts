@@ -236,11 +236,11 @@ describe('a download', () => {
 
 /** These are responses that a captive portal, a proxy or a wrong port gives to every request. */
 test.each([
-  ['a page', 'text/html', '<!doctype html><html><body><p>Please log in</p></body></html>'],
+  ['an HTML page', 'text/html', '<!doctype html><html><body><p>Please log in</p></body></html>'],
   ['well-formed markup', 'text/html', '<html><body><p>Please log in</p></body></html>'],
   ['nothing', 'text/plain', ''],
   ['JSON', 'application/json', '{"status":"ok"}'],
-])('%s is no empty store, and stores nothing', async (_, type, body) => {
+])('%s is not mistaken for an empty store, and accepts no writes', async (_, type, body) => {
   const portal = createServer((request, response) => {
     request.resume();
     request.on('end', () => response.writeHead(200, { 'content-type': type }).end(body));

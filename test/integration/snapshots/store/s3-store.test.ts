@@ -127,8 +127,8 @@ describe('an existing object', () => {
   test.each([
     ['one request', true, 1],
     ['many parts', true, 10],
-    ['one request, at a service without conditions', false, 1],
-    ['many parts, at a service without conditions', false, 10],
+    ['one request, without conditional writes', false, 1],
+    ['many parts, without conditional writes', false, 10],
   ])('is not overwritten: %s', async (_, conditionalWrites, size) => {
     const { server, objects } = await start();
     server.faults.conditionalWrites = conditionalWrites;
