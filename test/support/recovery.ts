@@ -47,7 +47,8 @@ export async function requestRestoreWhenReady(
       requestRestoreOn(node, order).then(
         () => ({ error: null }),
         (error: Error) => {
-          if (mayPassAfterStart(error.message.replace('e2d refused: ', ''))) throw error;
+          if (mayPassAfterStart(error.message.replace('e2d refused the request: ', '')))
+            throw error;
           return { error };
         },
       ),

@@ -215,7 +215,7 @@ export class Checker {
     const keys = Object.keys({ ...state?.keys, ...model.current.keys });
     const key = given ?? random.pick([...keys, `${prefix}0`]);
     const answer = await this.call('snapshot', 'get-key', key, '--at', text);
-    const isAbsent = answer.err.includes(`There was no key ${key}`);
+    const isAbsent = answer.err.includes(`The key ${key} was not found`);
     if (answer.exit !== 0 && !isAbsent) return answer;
     expect(state, `${what} was answered`).not.toBeNull();
     expect(isAbsent ? undefined : answer.out.trimEnd(), `${what}: ${key}`).toBe(state?.keys[key]);

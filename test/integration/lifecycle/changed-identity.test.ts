@@ -36,7 +36,7 @@ describe('a node whose flags differ from what its data directory records', () =>
     node.start('-n', '3', '--bootstrap-addrs', '127.0.0.1');
     await node.isSettled();
     expect((await node.report()).cluster.requiredSize).toBe(1);
-    await node.hasLogged(/-n 3 is not heeded: the cluster is of 1/, 5_000);
+    await node.hasLogged(/Ignoring -n 3, because the cluster size is 1/, 5_000);
     await node.stop();
   });
 
@@ -65,7 +65,10 @@ describe('a node that was first started with a peer address that no machine has'
     const [node, ...others] = cluster.nodes;
     for (const other of others) other.start();
     node?.start('--peer-addr', '203.0.113.7:2380');
-    await node?.hasLogged(/This machine does not have the address 203/, 20_000);
+    await node?.hasLogged(
+      /Cannot listen on 203\S+ because this machine does not have that address/,
+      20_000,
+    );
     await node?.stop();
     node?.start();
     await cluster.isHealthy();

@@ -32,7 +32,7 @@ test('a member whose data differs is named, and an operator can replace it', asy
   odd.start();
 
   // Another node names the member in its status and in its log.
-  const named = new RegExp(`the data of ${odd.name} differs from that of most members`, 'i');
+  const named = new RegExp(`the data of ${odd.name} differs from the majority`, 'i');
   await waitUntil(async () => (await sound.report()).warnings.some((one) => named.test(one)), {
     what: 'the member that differs is named',
     withinMs: 60_000,
@@ -40,8 +40,11 @@ test('a member whose data differs is named, and an operator can replace it', asy
   });
   await sound.hasLogged(named, 5_000);
   const check = await sound.run('etcd', 'check');
-  expect(check).toMatchObject({ code: 1, stdout: expect.stringMatching(/alarm corrupt stands/) });
-  expect(check.stdout).toContain(`The data of ${odd.name} differs from that of most members`);
+  expect(check).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/corrupt alarm is active/),
+  });
+  expect(check.stdout).toContain(`The data on ${odd.name} differs from the majority`);
 
   // Replacing a member that agrees with the majority is refused.
   const refused = await odd.run('node', 'replace', sound.name ?? '', '--yes');
@@ -49,7 +52,7 @@ test('a member whose data differs is named, and an operator can replace it', asy
 
   const replaced = await sound.run('node', 'replace', odd.name ?? '', '--yes');
   expect(replaced).toMatchObject({ code: 0, stderr: '' });
-  expect(replaced.stdout).toMatch(/whoever reads from it may read wrong data/);
+  expect(replaced.stdout).toMatch(/reads from it may return wrong data/);
   await witnesses.writer.hasWritten(50);
   await expectNothingLost(cluster, witnesses);
   expect(await odd.movedAside()).toHaveLength(1);

@@ -34,8 +34,8 @@ test('if the leader’s e2d is dead, another node takes the snapshots and the ot
       },
       { what: `${node.name} names what is missing`, withinMs: 10_000 },
     );
-    expect(next).toContain(`start e2d beside ${leader.name}`);
-    expect(warnings.join()).toContain(`member ${leader.name} serves, but its e2d is missing`);
+    expect(next).toContain(`must start e2d on ${leader.name}`);
+    expect(warnings.join()).toContain(`etcd on ${leader.name} is serving, but its e2d is down`);
   }
   leader.start();
   await leader.isSettled();
@@ -53,7 +53,7 @@ test('if the leader cannot reach the backup store, another node takes the snapsh
   await store.shelf.hasSnapshot(revision);
   await expect
     .poll(async () => (await deputy.report()).warnings.join())
-    .toContain(`the snapshots that ${leader.name} takes fail`);
+    .toContain(`snapshots on ${leader.name} are failing`);
   expect(await cluster.leader()).toBe(leader);
   await leader.killE2d();
   leader.start();
@@ -66,7 +66,8 @@ test('a hung etcd is killed and restarted with all its data', async () => {
   const before = await cluster.node(0).gateway.put('/app/hang', 'seen', 5_000);
   signal(etcdPid, 'SIGSTOP');
   const leader = await cluster.leader();
-  await waitUntil(async () => (await leader.report()).next.includes(`wait for ${node.name}`), {
+  const awaited = new RegExp(`wait for (etcd on )?${node.name}`);
+  await waitUntil(async () => awaited.test((await leader.report()).next), {
     what: `${leader.name} names the member that does not answer`,
     withinMs: 10_000,
   });

@@ -72,7 +72,7 @@ describe('five nodes', () => {
     const waitingFor = async () => (await stranger.report()).waitingFor;
     await expect.poll(waitingFor, { interval: 200 }).toMatchObject({
       rule: 'S22',
-      sentence: expect.stringContaining('cluster of 3 (-n 3), and the one that runs here is of 5'),
+      sentence: expect.stringContaining('with -n 3, but the running cluster has size 5'),
       command: expect.stringContaining('Restart this node with -n 5'),
     });
     expect(stranger.etcdPids).toEqual([]);

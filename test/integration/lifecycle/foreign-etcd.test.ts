@@ -25,7 +25,7 @@ test('S22: e2d reports another etcd on its address, waits for it to stop, and ne
   const { waitingFor } = await node.isInState(/awaitingOperator/);
   expect(waitingFor).toMatchObject({
     rule: 'S22',
-    sentence: expect.stringMatching(/:2379 is taken by process \d+ \(.*etcd\)/),
+    sentence: expect.stringMatching(/:2379 is in use by process \d+ \(.*etcd\)/),
   });
   expect(await node.gateway.list('/')).toEqual([]);
   await foreign.kill();

@@ -36,7 +36,7 @@ test('S14: members are defragmented one at a time, the leader last, while a clie
     await endPause(etcd, {});
     await leader.hasLogged(/database\.defragmented/, 60_000);
     const told = leader.log.split('\n').filter((line) => line.includes('"news":"database.'));
-    expect(told[0]).toMatch(/"news":"database.fragmented".*each is expected to serve nobody for/);
+    expect(told[0]).toMatch(/"news":"database.fragmented".*Each is expected to be unavailable for/);
     const done = [...(told[1] ?? '').matchAll(/(n\d) from (\d+)\S* MiB to (\d+)\S* MiB in /g)];
     expect(done).toHaveLength(3);
     expect(done[2]?.[1]).toBe(leader.name);
@@ -94,7 +94,7 @@ describe('a database of 16 MiB', () => {
     };
     const waiting = await waitUntil(isFull, { what: 'live data fills it', withinMs: 60_000 });
     expect(waiting.sentence).toMatch(
-      /takes no writes, for its database is full: .* 1\d\.\d MiB in \/tenants\/blue\/ \(\d+ keys\)/,
+      /rejects writes, because its database is full: .* 1\d\.\d MiB in \/tenants\/blue\/ \(\d+ keys\)/,
     );
     const all = { kind: 'delete', key: '/tenants/', end: '/tenants0' } as const;
     await etcd.transact({ conditions: [], success: [all] });

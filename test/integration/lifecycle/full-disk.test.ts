@@ -48,7 +48,7 @@ rootTest(
     await fill();
     const from = node.log.length;
     node.start();
-    await node.hasLogged(/no space (is )?left on/, 20_000, from);
+    await node.hasLogged(/no space left on device/, 20_000, from);
     // The log line can come before e2d listens on its socket.
     const warnings = async () => (await node.report()).warnings.join();
     await expect.poll(warnings).toMatch(/no space/);

@@ -36,7 +36,7 @@ test('the restore preview asks etcd which revisions would be discarded', async (
   const last = await fill(gateway, 41);
   const { exit, out } = await preview(id);
   expect(exit).toBe(0);
-  const [, from, to] = /What is left behind: revisions (\d+) to (\d+)/.exec(out) ?? [];
+  const [, from, to] = /Will be discarded: revisions (\d+) to (\d+)/.exec(out) ?? [];
   expect(Number(from), out).toBe(revision + 1);
   expect(Number(to)).toBeGreaterThanOrEqual(last);
 });

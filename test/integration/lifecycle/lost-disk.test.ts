@@ -76,7 +76,7 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
     await lost.loseDisk();
     const older = await writeFakeEtcd(join(cluster.folder, 'older'), { version: '3.4.23' });
     lost.start('--etcd-bin-dir', older);
-    await lost.hasLogged(/cannot join/, 20_000);
+    await lost.hasLogged(/etcd 3\.4\.23 is too old to join/, 20_000);
     await recorder.hasLooked();
     expectNoMembershipChange(before, recorder);
     await lost.stop();

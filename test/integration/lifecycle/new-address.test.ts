@@ -65,7 +65,7 @@ test('S22: a copy of the only member’s disk is not started until the original 
   const { waitingFor } = await copy.isInState(/awaitingOperator/);
   expect(waitingFor).toMatchObject({
     rule: 'S22',
-    sentence: expect.stringMatching(/is a copy of member \w+, which runs at/),
+    sentence: expect.stringMatching(/is a copy of member \w+, which is running at/),
   });
   expect(copy.etcdPids).toEqual([]);
   await original.killBoth();

@@ -66,7 +66,7 @@ describe('a disk that was reverted to an older copy', () => {
     old.start();
     away.start();
     await old.isInState(/deciding/);
-    await old.hasLogged(/an older copy of its data lies here/i, 20_000);
+    await old.hasLogged(/data is an older copy: its raft log ends at/, 20_000);
     expect(old.etcdPids).toEqual([]);
     whole.start();
     const { members } = await cluster.isHealthy();

@@ -48,7 +48,7 @@ test('a lost disk is replaced only after the pause ends', async () => {
   await lost.killBoth();
   await lost.loseDisk();
   lost.start();
-  await lost.hasLogged(/The member list stays: the cluster is paused by/, 30_000);
+  await lost.hasLogged(/Membership change refused: the cluster is paused by/, 30_000);
   // A dead etcd is restarted even during a pause.
   const killed = other.etcdPid;
   await other.killEtcd();
@@ -74,7 +74,7 @@ test('a short pause that replaced a longer one expires automatically', async () 
   // The pause must outlast the command's exit and the node's next check on a busy machine.
   const second = await order(node, 'pause', '--for', '15s', '--why', 'another');
   expect(second.stdout).toMatch(
-    /the place of the pause by \S+ \(one\), which had 59m\d+s left\.\n$/,
+    /This replaces the pause by \S+ \(one\), which had 59m\d+s left\.\n$/,
   );
   await says(node, true);
   await says(node, false);
@@ -85,5 +85,5 @@ test('the pause command reports a lack of quorum', async () => {
   for (const other of others) await other.killBoth();
   const refused = await order(node, 'pause', '--for', '1h', '--why', 'it');
   expect(refused).toMatchObject({ code: 1, stdout: '' });
-  expect(refused.stderr).toContain('No member of the cluster reaches a quorum');
+  expect(refused.stderr).toContain('cannot accept writes, because no member has quorum');
 });

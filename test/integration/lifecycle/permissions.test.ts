@@ -45,7 +45,7 @@ test.skipIf(process.getuid?.() !== 0)(
     chownSync(database, 0, 0);
     node.start(...flags);
     const { waitingFor } = await node.isInState(/awaitingOperator/);
-    expect(waitingFor?.sentence).toContain(`${database} belongs to user 0`);
+    expect(waitingFor?.sentence).toContain(`cannot access ${database}, which belongs to user 0`);
     expect(waitingFor?.command).toBe(giveItAway);
     expect(await node.movedAside()).toEqual([]);
 

@@ -60,7 +60,7 @@ test('S2: a corrupt leader and its copy do not outvote the healthy member', asyn
     (await callE2d('switchover', '--to', odd.name ?? '', '--data-dir', odd.dataDir)).exit === 0;
   await waitUntil(leads, { what: 'the damaged one leads', withinMs: 30_000 });
   third.start();
-  const doubt = /but n3 may have a copy of the leader's/;
+  const doubt = /but n3 may have copied the leader's data/;
   await second.hasLogged(doubt, 90_000);
   expect((await callE2d('etcd', 'check', '--data-dir', odd.dataDir)).out).toMatch(doubt);
   for (const node of [third, second]) await node.stop();

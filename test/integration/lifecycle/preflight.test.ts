@@ -110,7 +110,9 @@ describe('S27: three members, of which n3 has its own binary and flags', () => {
   afterAll(() => cluster.destroy());
 
   test('a dry run on n3 finds that --etcd-bin-dir pins the version', async () => {
-    expect(await blockerOf(n3, ...upgrade, '--dry-run')).toMatch(/--etcd-bin-dir .* has etcd 3\.5/);
+    expect(await blockerOf(n3, ...upgrade, '--dry-run')).toMatch(
+      /--etcd-bin-dir .* contains etcd 3\.5/,
+    );
   });
 
   test('an upgrade requested on n1 stops no member, and --wait ends with the cause', async () => {

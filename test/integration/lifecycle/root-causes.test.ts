@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { nothingToDo } from '../../../src/node/reports/health.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { canSlowDisks, delaySyncs } from '../../support/etcd-launcher.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
@@ -58,7 +59,7 @@ describe('status names the root cause', () => {
     const { code, stdout } = await node.run('status', '--wait');
     expect(code, stdout).toBe(0);
     expect(stdout).toContain('crash loop: it exited 3 times');
-    expect(stdout).not.toContain('all is as it should be');
+    expect((await node.report()).next).not.toBe(nothingToDo);
     expect((await node.run('metrics')).stdout).toMatch(/^e2d_etcd_crashes_total\S* 3$/m);
     await warns(other, /^etcd on n1 is in a crash loop/);
   });
@@ -103,7 +104,7 @@ describe('status names the root cause', () => {
     };
     const text = await waitUntil(statusText, { what: 'status names it', withinMs: 60_000 });
     expect(text).toContain('etcdctl --user root auth disable');
-    expect(text).not.toMatch(/unhealthy|get etcd to serve/);
+    expect(text).not.toMatch(/unhealthy|bring etcd into service/);
 
     await etcdctl(node, '--user', 'root:secret', 'auth', 'disable');
     await reportWhen(node, 'access', ({ etcd }) => etcd.accessDenied === false);

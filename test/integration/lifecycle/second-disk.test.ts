@@ -78,11 +78,11 @@ test.each<[string, () => Promise<unknown>]>([
   const { waitingFor } = await old.isInState(/awaitingOperator/);
   expect(waitingFor).toMatchObject({
     rule: 'S22',
-    sentence: expect.stringContaining('lives at another address'),
+    sentence: expect.stringContaining('has moved to another address'),
   });
   expect(old.etcdPids).toEqual([]);
   const isTold = async () =>
-    (await away.report()).waitingFor?.sentence.includes(`${old.name} is here with a copy`);
+    (await away.report()).waitingFor?.sentence.includes(`${old.name} is up with a copied disk`);
   await waitUntil(isTold, { what: 'the other node says so', withinMs: 20_000 });
 });
 

@@ -47,18 +47,18 @@ test('a second operator is told about the first request, whose command then fail
   const words = ['cluster', 'set', '--yes', '--etcd'];
   const first = ann.run(...words, 'max-txn-ops=300', '--wait');
   await waitUntil(
-    async () => (await ben.run('cluster', 'show')).stdout.includes('max-txn-ops=300; under way'),
+    async () => (await ben.run('cluster', 'show')).stdout.includes('max-txn-ops=300; in progress'),
     { what: 'the first order is known', withinMs: 30_000 },
   );
   const second = await ben.run(...words, 'max-txn-ops=400', '--wait');
   expect(second, second.stderr).toMatchObject({ code: 0 });
   expect(second.stdout).toMatch(
-    /Under way is what \S+ ordered at \S+: etcd with max-txn-ops=300\./,
+    /In progress: etcd with max-txn-ops=300 \(requested by \S+ at \S+\)\./,
   );
   const { code, stderr } = await first;
   expect(code).toBe(1);
   expect(stderr).toContain(
-    'Somebody else wants etcd with max-txn-ops=400 by now, and not with max-txn-ops=300.',
+    'replaced yours: it asks for etcd with max-txn-ops=400 instead of etcd with max-txn-ops=300.',
   );
   await allRunWith('--max-txn-ops=400');
 });
@@ -79,7 +79,7 @@ test('of two concurrent size requests, exactly one takes effect', async () => {
   // The loser is refused if both read the old size first, and is overruled otherwise.
   const lost = 6 - shown.requiredSize;
   const refused = 'The desired state of the cluster changed after this preview was made';
-  const overruled = `Somebody else wants ${shown.requiredSize} members by now, and not ${lost}`;
+  const overruled = `replaced yours: it asks for ${shown.requiredSize} members instead of ${lost}`;
   expect(ended[0]?.stderr).toMatch(new RegExp(`(${refused}|${overruled})\\.`));
 });
 

@@ -37,8 +37,8 @@ test('S25: requested settings are applied to one etcd at a time while a client w
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
   expect(writer.longestGapMs(from)).toBeLessThan(2_000);
   const { stdout } = await order('cluster', 'show');
-  expect(stdout).toContain('Every etcd is to run with max-txn-ops=200.\n');
-  expect(stdout).toMatch(/etcd with max-txn-ops=200; reached /);
+  expect(stdout).toContain('Desired etcd settings: max-txn-ops=200.\n');
+  expect(stdout).toMatch(/etcd with max-txn-ops=200; completed /);
 });
 
 test('a flag that etcd does not know is refused before any member restarts', async () => {
@@ -59,7 +59,7 @@ test('a quota below the current database size is refused before any request is s
   const set = await order('cluster', 'set', '--etcd', 'quota-backend-bytes=4096', '--yes');
   expect(set).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('needs a quota of more than'),
+    stderr: expect.stringContaining('quota must be more than'),
   });
   const { stdout } = await order('cluster', 'show');
   expect(stdout).not.toContain('quota-backend-bytes');
@@ -70,14 +70,16 @@ test('the desired state can be changed with cluster edit', async () => {
   vi.stubEnv('EDITOR', '');
   vi.stubEnv('VISUAL', '');
   const nowhere = await order('cluster', 'edit', '--yes');
-  expect(nowhere.stderr).toContain('There is no terminal to edit on, so nothing was done.');
+  expect(nowhere.stderr).toContain(
+    'Cannot open an editor without a terminal. Nothing was changed.',
+  );
   vi.stubEnv('EDITOR', 'sed -i s/max-txn-ops:.*/max-txn-ops:\\ 300/');
   const edit = await order('cluster', 'edit', '--yes', '--wait');
   vi.unstubAllEnvs();
   expect(edit, edit.stderr).toMatchObject({ code: 0 });
   for (const line of await commandLines()) expect(line).toContain('--max-txn-ops=300\0');
   const { stdout } = await order('cluster', 'history');
-  expect(stdout).toMatch(/^\S+ {2}\S+: etcd with max-txn-ops=300; reached /);
+  expect(stdout).toMatch(/^\S+ {2}\S+: etcd with max-txn-ops=300; completed /);
 });
 
 test('restart --all restarts every member', async () => {

@@ -47,7 +47,7 @@ describe('a single node', () => {
   test('restarts its etcd only after confirmation, because that interrupts writes', async () => {
     const { etcdPid } = node;
     const asked = await node.run('restart');
-    expect(asked.stderr).toContain('There is no terminal on which to ask for your word');
+    expect(asked.stderr).toContain('Cannot ask for confirmation without a terminal');
     expect(node.etcdPid).toBe(etcdPid);
     const restarted = await node.run('restart', '--yes', '--wait');
     expect(restarted, restarted.stderr).toMatchObject({ code: 0 });

@@ -51,7 +51,7 @@ async function becomes(size: number): Promise<void> {
 test('S25: a single node grows and shrinks to each requested size while a client writes', async () => {
   const recorder = cluster.recorder([first]);
   const { stdout } = await order('set', '--size', '3', '--dry-run');
-  expect(stdout).toMatch(/^The cluster has 1 member, and none of them may fail\.\n {2}1\. /);
+  expect(stdout).toMatch(/^The cluster has 1 member \(tolerates 0 failures\)\.\n {2}1\. /);
   const sizes = [3, 5, 3, 1];
   for (const size of sizes) await becomes(size);
   await recorder.hasLooked();
@@ -62,9 +62,9 @@ test('S25: a single node grows and shrinks to each requested size while a client
   const count = names.length === 1 ? '1 member' : `${names.length} members`;
   expect(names).toHaveLength(sizes.at(-1) ?? 0);
   expect(shown.stdout).toContain(
-    `The cluster is to have ${count}, and has ${names.length}: ${names.join(', ')}.\n`,
+    `The cluster should have ${count}, and has ${names.length}: ${names.join(', ')}.\n`,
   );
-  expect(shown.stdout.match(/; reached /g)).toHaveLength(sizes.length);
+  expect(shown.stdout.match(/; completed /g)).toHaveLength(sizes.length);
 });
 
 test('S25: a leader that is asked to leave transfers leadership, and can be allowed to return', async () => {
@@ -82,7 +82,7 @@ test('S25: a leader that is asked to leave transfers leadership, and can be allo
   expect(members).not.toContain(leaver);
   await cluster.isHealthy(members);
   expect(writer.longestGapMs(from)).toBeLessThan(noElectionMs);
-  await leaver.hasLogged(/his node was told to leave the cluster/, 20_000);
+  await leaver.hasLogged(/his node was asked to leave the cluster/, 20_000);
   const returned = await members[0]?.run('node', 'return', leaver.name ?? '');
   expect(returned, returned?.stderr).toMatchObject({ code: 0 });
 });

@@ -9,7 +9,7 @@ import { LoopbackBlock } from '../../support/loopback.ts';
 import { killPoints } from '../../support/samples.ts';
 
 /** The log message for a resource that outlives the node and is ended by force. */
-const lingering = 'Something did not end with the node';
+const lingering = 'The node stopped, but some resources are still open';
 
 /** Starts all nodes at once, and stops each after its own delay. */
 async function startAndStop(cluster: TestCluster, momentsMs: readonly number[]): Promise<void> {
@@ -47,7 +47,7 @@ test('S16: a node that is stopped while it waits for an address also stops its r
   await node.killE2d();
   const from = node.log.length;
   node.start('--gossip-addr', '192.0.2.1:7980');
-  await node.hasLogged(/Waiting for what the configuration names/, 20_000, from);
+  await node.hasLogged(/Waiting to start: /, 20_000, from);
   expect(await node.stop()).toEqual({ code: 0, signal: null });
   expect(node.etcdPids).toEqual([]);
 });

@@ -38,7 +38,7 @@ describe('three nodes that share their gossip with another cluster', () => {
     await lost.isSettled();
     await expect
       .poll(async () => (await lost.report()).warnings.join())
-      .toMatch(/other clusters share this gossip.*stranger \(cluster c9\)/);
+      .toMatch(/nodes of other clusters in this gossip pool.*stranger \(cluster c9\)/);
     const { peers } = await lost.report();
     expect(peers.map(({ name }) => name)).not.toContain('stranger');
   });

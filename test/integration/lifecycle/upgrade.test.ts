@@ -67,7 +67,7 @@ function order(version: string) {
 test('S23: an upgrade to a broken version stops at the first member, and the cluster stays healthy', async () => {
   const set = await order(broken);
   expect(set.code).toBe(1);
-  expect(set.stderr).toContain('etcd does not start with these settings on ');
+  expect(set.stderr).toContain('etcd failed to start with these settings on ');
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
 });
@@ -89,7 +89,7 @@ test('S23: members are upgraded one at a time while a client writes', async () =
   await waitUntil(
     async () => {
       ({ stdout } = await runE2d('cluster', 'history', '--data-dir', cluster.node(1).dataDir));
-      return stdout.includes(`etcd ${later}; reached `);
+      return stdout.includes(`etcd ${later}; completed `);
     },
     {
       what: 'every member has it',
@@ -101,5 +101,5 @@ test('S23: members are upgraded one at a time while a client writes', async () =
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
   expect(writer.longestGapMs(from)).toBeLessThan(2_000);
-  expect(stdout).toContain(`etcd ${broken}; called off`);
+  expect(stdout).toContain(`etcd ${broken}; cancelled or replaced`);
 });

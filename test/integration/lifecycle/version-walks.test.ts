@@ -153,7 +153,7 @@ async function away({ cluster, walk: { by }, order }: Walking): Promise<readonly
   await order();
   await someRun(cluster, by.at(-1) ?? '', 3);
   absent.start();
-  const standsBy = async () => (await absent.report()).decision?.reason.includes('stands by');
+  const standsBy = async () => (await absent.report()).decision?.reason.includes('on standby');
   await waitUntil(standsBy, {
     what: 'the one that was away stands by',
     withinMs: 60_000,

@@ -252,7 +252,7 @@ test(`client guarantees hold during an upgrade from etcd ${oldVersion} to ${newV
     });
     await until('e2d has recorded the upgrade as finished', async () => {
       const { stdout } = await first!.run('cluster', 'history');
-      return stdout.includes(`etcd ${newVersion}; reached `);
+      return stdout.includes(`etcd ${newVersion}; completed `);
     });
     return healthyVoters(3);
   }));

@@ -119,7 +119,7 @@ test('a damaged database on one, two and all of three members', async () => {
   pairs = await scenario.write();
   await scenario.damage(zeroLeafPages, nodes.slice(0, 2));
   const fromPeer = await scenario.followStatus(nodes.slice(0, 2));
-  expect(fromPeer).toContain('Proposed: data of n3 (this node)');
+  expect(fromPeer).toContain('Recommended: data of n3 (this node)');
   expect(fromPeer).toContain('The data on n1 and n2 is damaged.');
   await scenario.expectHealthy(pairs);
 
@@ -127,7 +127,7 @@ test('a damaged database on one, two and all of three members', async () => {
   await scenario.write();
   await scenario.damage(zeroLeafPages, nodes);
   const fromBackup = await scenario.followStatus(nodes);
-  expect(fromBackup).toMatch(/Proposed: \d{4}-/);
+  expect(fromBackup).toMatch(/Recommended: \d{4}-/);
   await scenario.expectHealthy(pairs);
   for (const node of nodes) expect((await node.movedAside()).join()).toMatch(/restored|superseded/);
 });
@@ -147,7 +147,7 @@ test('a damaged WAL on one, two and all of three members loses nothing', async (
   await scenario.backUp();
   pairs = await scenario.write();
   await scenario.damage(zeroWalPage, nodes);
-  expect(await scenario.followStatus(nodes)).toMatch(/Proposed: data of n\d \(this node\)/);
+  expect(await scenario.followStatus(nodes)).toMatch(/Recommended: data of n\d \(this node\)/);
   await scenario.expectHealthy(pairs);
 });
 
@@ -163,7 +163,7 @@ test('a damaged database in a cluster of one is replaced by the backup', async (
   expect(report?.waitingFor?.sentence).toContain('the database (member/snap/db) is damaged');
   expect((await node.run('recover', '--source', 'this-node', '--dry-run')).code).toBe(1);
   expect((await node.run('recover', '--dry-run')).code).toBe(0);
-  expect(await scenario.followStatus(nodes)).toMatch(/Lost for the cluster: revisions .* \(6\d\)/);
+  expect(await scenario.followStatus(nodes)).toMatch(/Will be discarded: revisions .* \(6\d\)/);
   await scenario.expectHealthy(pairs);
   expect(await node.movedAside()).toHaveLength(1);
 

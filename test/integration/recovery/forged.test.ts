@@ -96,7 +96,7 @@ test('a node with only gossip access cannot roll back the cluster', async () => 
   await writer.hasWritten(50);
   for (const node of cluster.nodes) {
     expect((await identityOf(node)).plan).toBeNull();
-    expect(node.log).not.toContain('acknowledge restore plan');
+    expect(node.log).not.toMatch(/acknowledge\W+step of restore plan/);
   }
   expect(cluster.nodes.map((node) => node.etcdPid)).toEqual(etcdPids);
 
@@ -104,7 +104,7 @@ test('a node with only gossip access cannot roll back the cluster', async () => 
   const claimed = cluster.nodes.filter((node) => refusal.test(node.log));
   for (const node of claimed) {
     const { warnings } = await node.isInState(/^active\.running/);
-    expect(warnings.join()).toMatch(/stranger says in gossip .* is not believed/);
+    expect(warnings.join()).toMatch(/ignoring .* rollback request that stranger sent by gossip/);
     await node.killEtcd();
     await cluster.isHealthy();
   }
@@ -125,4 +125,4 @@ test('a node with only gossip access cannot roll back the cluster', async () => 
   await expectEqualData(cluster.nodes);
 });
 
-const refusal = /askForOrder.*The cluster holds no order to go back by plan/;
+const refusal = /askForOrder.*but the cluster has no matching restore request/;

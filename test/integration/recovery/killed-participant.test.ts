@@ -6,9 +6,9 @@ import { goBackWithKill, openScene } from './kills.ts';
 const moments = [
   ['staging', /"id":"stageSnapshot","src"/],
   ['asking', /"id":"askForOrder","src"/],
-  ['pinning its acknowledgement', /to acknowledge restore plan/],
+  ['pinning its acknowledgement', /acknowledge\W+step of restore plan/],
   ['having acknowledged', /pinRestore","output":{[^{]*"plan":{"stage":"acknowledged"/],
-  ['pinning the launch', /to launch restore plan/],
+  ['pinning the launch', /launch\W+step of restore plan/],
   ['shuttingOut', /"id":"stopReplacedEtcd","src"/],
   ['installing', /"id":"installSnapshot","src"/],
   ['having moved its data aside', /renamed .* to .*\.restored$/],

@@ -16,11 +16,11 @@ import { isKilled, openScene, type Scene } from './kills.ts';
 const beforeItMoves = [
   /"id":"chooseSnapshot","src"/,
   /"id":"stageSnapshot","src"/,
-  /to acknowledge restore plan/,
+  /acknowledge\W+step of restore plan/,
   /pinRestore","output":{[^{]*"plan":{"stage":"acknowledged"/,
-  /to commit restore plan/,
+  /commit\W+step of restore plan/,
   /pinRestore","output":{[^{]*"plan":{"stage":"committed"/,
-  /to launch restore plan/,
+  /launch\W+step of restore plan/,
 ];
 
 const onceItMoves = [

@@ -59,7 +59,7 @@ test('S28: when every snapshot is lost, a reset and a new store give an empty cl
   }
 
   node.start(...lost.shelf.flags);
-  const remedies = await awaitRemedies(node, 'deciding', /is gone/);
+  const remedies = await awaitRemedies(node, 'deciding', /is missing or truncated/);
   expect(remedies.at(-1)).toMatchObject({ action: 'replace-backup-store' });
   await node.stop();
   const reset = await node.runWithMarkers('reset', '--yes', '--lineage', filled.lineage);

@@ -74,5 +74,5 @@ test('S15: of two survivors, the one with the longer log is proposed', async () 
     },
   );
   expect(stdout).toMatch(/data of n1 \(this node\) +\d+ +\d+ +\d+ .* to \d+/);
-  expect(stdout).toContain('Proposed: data of n2');
+  expect(stdout).toContain('Recommended: data of n2');
 });

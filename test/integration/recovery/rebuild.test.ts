@@ -136,7 +136,7 @@ test('a rebuild from a stored snapshot works, but is refused while other nodes h
     withinMs: 30_000,
   });
   await expect(requestRestoreOn(survivor, rebuild)).rejects.toThrow(
-    /n[13].* says that the cluster has quorum/,
+    /the cluster has quorum, according to n[13]/,
   );
   signal(survivor.etcdPid, 'SIGCONT');
 
@@ -161,11 +161,11 @@ test('S15: a survivor whose etcd hangs is not mistaken for one without data', as
   const where = ['--data-dir', survivor.dataDir, '--snapshot-backup-url', `file://${folder}`];
   const from = survivor.log.length;
   const recovered = runE2d('recover', '--yes', '--lineage', past.lineage, ...where);
-  await survivor.hasLogged(/ordered: restore/, 30_000, from);
+  await survivor.hasLogged(/Command from a local user: restore/, 30_000, from);
   signal(etcdPid, 'SIGCONT');
   const { code, stdout, stderr } = await recovered;
   expect(code, stdout + stderr).toBe(0);
-  expect(stdout).toMatch(/Proposed: data of \S+ \(this node\)/);
+  expect(stdout).toMatch(/Recommended: data of \S+ \(this node\)/);
   await servesAlone(survivor, past.lineage);
   expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThanOrEqual(100);
 });

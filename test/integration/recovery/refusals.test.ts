@@ -82,7 +82,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
   test('if it names another lineage', async () => {
     const order = { ...rollbackRequestFor(past), lineage: 'another.0-0123456789abcdef' };
     await expect(requestRestoreOn(cluster.node(0), order)).rejects.toThrow(
-      `the cluster here is of lineage ${past.lineage}`,
+      `but this cluster has lineage ${past.lineage}`,
     );
     await expectAllAsBefore();
   });
@@ -114,7 +114,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       { what: 'the node is known to be dead', withinMs: 30_000 },
     );
     await expect(requestRestoreOn(first, rollbackRequestFor(past))).rejects.toThrow(
-      /2 of 3 nodes run/,
+      /2 of 3 nodes are running/,
     );
     third.start();
     await expectAllAsBefore(etcdPids.slice(0, 2));
@@ -166,7 +166,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       await first.isSettled();
       if (how === 'waits for it') {
         const { warnings } = await first.report();
-        expect(warnings.join()).toContain('cannot get the snapshot ready');
+        expect(warnings.join()).toContain('cannot prepare the snapshot');
       }
       await third.killE2d();
       third.start();

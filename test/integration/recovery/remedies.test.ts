@@ -39,7 +39,7 @@ describe('S28: the remedy that status prints ends the wait', () => {
 
     const left = await third.run('node', 'leave', '--yes', '--wait');
     expect(left, left.stderr).toMatchObject({ code: 0 });
-    const [rejoin] = await awaitRemedies(third, 'deciding', /told to leave/);
+    const [rejoin] = await awaitRemedies(third, 'deciding', /asked to leave/);
     await runRemedy(third, rejoin);
     await settle(cluster);
 
@@ -240,7 +240,7 @@ describe('S28: on new machines, the remedy that status prints restores the backu
     });
     const node = cluster.node(0);
     node.start();
-    const cause = flags.includes('manual') ? /policy is manual/ : /may still have its data/;
+    const cause = flags.includes('manual') ? /policy is manual/ : /may still have data/;
     const remedies = await awaitRemedies(node, state, cause);
     await runRemedy(
       node,

@@ -70,7 +70,7 @@ const moments = [
   ['while clients are shut out', /renamed .* to .*restoring\/last$/],
   ['once the copy is in the store', /"xstate.done.actor.chooseSnapshot"/],
   ['having proposed', /pinRestore","output":{[^{]*"plan":{"stage":"acknowledged"/],
-  ['with all nodes ready', /to commit restore plan/],
+  ['with all nodes ready', /commit\W+step of restore plan/],
   ['having committed', /pinRestore","output":{[^{]*"plan":{"stage":"committed"/],
   ['having moved its data aside', /renamed .* to .*\.restored$/],
 ] as const;

@@ -127,7 +127,10 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     const latest = await shelf.hasSnapshot(revision, { lineage, cluster });
 
     const listed = await callE2d('snapshot', 'list', ...shelf.access);
-    expect(listed).toMatchObject({ exit: 0, err: expect.stringContaining(`${id} is left out`) });
+    expect(listed).toMatchObject({
+      exit: 0,
+      err: expect.stringContaining(`Ignoring snapshot ${id}: `),
+    });
     expect(listed.out).toContain(latest.id);
     expect(listed.out).toContain(library.newer.snapshot.id);
   });

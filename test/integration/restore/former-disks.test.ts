@@ -85,12 +85,12 @@ test('S2, S15: two old disks do not form a quorum, and "e2d recover" restores th
   // An election after the first kill can cause one more snapshot.
   const [newest] = await shelf.restorable();
   for (const node of [first, second]) node.start();
-  for (const node of [first, second]) await asks(node, 'S2', /an older disk came back/);
+  for (const node of [first, second]) await asks(node, 'S2', /an old or wrong disk is mounted/);
   expect([...first.etcdPids, ...second.etcdPids]).toEqual([]);
   const where = ['--data-dir', first.dataDir, '--snapshot-backup-url', `file://${folder}`];
   const seen = await runE2d('recover', '--dry-run', ...where);
-  expect(seen.stdout).toContain(`the cluster went on as lineage ${lineage}`);
-  expect(seen.stdout).toContain(`Proposed: ${newest?.id}`);
+  expect(seen.stdout).toContain(`the cluster later continued as lineage ${lineage}`);
+  expect(seen.stdout).toContain(`Recommended: ${newest?.id}`);
   const blind = await runE2d('recover', '--yes', '--lineage', lineage, '--data-dir', first.dataDir);
   expect(blind.code, blind.stderr).toBe(0);
   expect(await clientPairs(first.endpoint)).toContainEqual(['/app/since', 'the restore']);
@@ -103,7 +103,7 @@ test('S2: the old disk of a single node is used only after an operator confirms 
   await shelf.hasSnapshot(await fill(node.gateway, 5, 'since'), { cluster });
   await putFormerDiskBack(node);
   node.start();
-  await asks(node, 'S2', /an older disk came back/);
+  await asks(node, 'S2', /an old or wrong disk is mounted/);
   expect(node.etcdPids).toEqual([]);
   expect(node.log).toContain(`e2d recover --data-dir ${node.dataDir}`);
   const where = ['--data-dir', node.dataDir, '--source', 'this-node'];
@@ -133,7 +133,7 @@ test('S15: a cluster that was replaced on other machines waits for an operator w
   await fresh.startHealthy();
   await fill(fresh.node(0).gateway, 5, 'since');
   for (const node of former) node.start();
-  for (const node of former) await asks(node, 'S15', /takes writes on other machines/);
+  for (const node of former) await asks(node, 'S15', /accepts writes on other machines/);
   // A member that lost quorum before it could step down may keep running.
   await waitUntil(() => former.filter(({ etcdPids }) => etcdPids.length > 0).length < 2, {
     what: 'the former cluster serves nobody',

@@ -39,7 +39,8 @@ test.each([1, 3])(
     const doubts = () =>
       Promise.all(cluster.nodes.map(async (node) => (await node.report()).waitingFor?.sentence));
     await waitUntil(
-      async () => (await doubts()).some((sentence) => sentence?.includes('is gone')),
+      async () =>
+        (await doubts()).some((sentence) => sentence?.includes('is missing or truncated')),
       {
         what: 'a node misses the newest snapshot',
         withinMs: 60_000,

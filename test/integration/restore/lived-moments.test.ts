@@ -7,7 +7,7 @@ import { presumeLost } from '../../support/snapshot-library.ts';
 import { patiently } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const back = 'went back here';
+const back = 'restored or rolled back';
 
 test('earlier points in time stay readable after a rollback, a lost disk and an undo', async () => {
   const kept = fileTestStore(['--backup-delay', '1s', ...presumeLost]);
@@ -66,7 +66,10 @@ test('earlier points in time stay readable after a rollback, a lost disk and an 
   const lost = new Date().toISOString();
   node.start();
   const third = await hasLeft(cluster, second);
-  await node.hasLogged(/and the changes after it, up to revision \d+: what was written/, 5_000);
+  await node.hasLogged(
+    /and the changes after it, up to revision \d+\. Later writes are not restored/,
+    5_000,
+  );
   await kept.shelf.hasSnapshot(1, { lineage: third, cluster });
   const secured = (await kept.shelf.snapshots()).find(({ lineage }) => lineage === first);
   await goBack(secured?.id ?? '');
@@ -75,7 +78,7 @@ test('earlier points in time stay readable after a rollback, a lost disk and an 
   const unknown = await call('snapshot', 'get-key', '/app/a', '--at', lost);
   expect(unknown).toMatchObject({ exit: 1, out: '', err: expect.stringContaining('rolled back') });
   const { out: log } = await call('snapshot', 'log', '--since', '10m');
-  const told = log.match(/delete {2}\/app\/\w|went back here/g);
+  const told = log.match(/delete {2}\/app\/\w|restored or rolled back/g);
   expect(told).toEqual(['delete  /app/a', back, 'delete  /app/b', back, back]);
   expect(await ask('get-key', '/app/b')).toBe('value of /app/b\n');
   await goBack('--to-time', then);

@@ -104,8 +104,8 @@ test('diff, log and get-key work from the backup store alone', async () => {
   expect(log).toMatch(/^\S+Z {2}\d+ {2}put {5}key-1/m);
   expect(log).not.toContain('key-2');
   const got = await ask('get', 'latest', '--output', join(cluster.folder, 'latest.db'));
-  expect(got).toContain(`${record.id}@${last?.revision} is in`);
-  expect(await ask('show', record.id)).toContain(`any moment up to revision ${last?.revision},`);
+  expect(got).toContain(`Saved snapshot ${record.id}@${last?.revision} to`);
+  expect(await ask('show', record.id)).toContain(`any point up to revision ${last?.revision},`);
 });
 
 test('get-key returns a deleted binary value unchanged or not at all, despite later snapshots', async () => {
@@ -114,11 +114,14 @@ test('get-key returns a deleted binary value unchanged or not at all, despite la
   const later = join(store, basename(another));
   await cp(another, later, { recursive: true });
   onTestFinished(() => rm(later, { recursive: true }));
-  expect(await getKey('gone')).toMatchObject({ out: '', err: expect.stringContaining('no text') });
+  expect(await getKey('gone')).toMatchObject({
+    out: '',
+    err: expect.stringContaining('is binary'),
+  });
   const output = join(cluster.folder, 'value');
   expect(await getKey('gone', '--output', output)).toMatchObject({ exit: 0 });
   expect(await readFile(output)).toEqual(noText);
-  expect((await getKey('gone', '--output', output)).err).toContain('a file that is not there yet');
+  expect((await getKey('gone', '--output', output)).err).toContain('Use a new file name');
 });
 
 test('missing, truncated and mismatched change log segments are reported before anything changes', async () => {
@@ -158,7 +161,7 @@ test('a node is restored to two different revisions from the same change log', a
   for (const { revision, pairs } of [...moments].reverse().slice(1, 3)) {
     const { exit, err, out } = await restore('--to-revision', String(revision));
     expect({ exit, err }).toMatchObject({ exit: 0 });
-    expect(err).toMatch(new RegExp(`^contains +revision ${revision},`, 'm'));
+    expect(err).toMatch(new RegExp(`^will keep +revision ${revision},`, 'm'));
     expect(out).toContain(`at revision ${revision} into`);
     node.start();
     await cluster.isHealthy();

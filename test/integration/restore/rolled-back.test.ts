@@ -33,7 +33,7 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
 
   // S24: status must report a missing backup store even when there is nothing to write.
   const isKnownSnapshotMissing = async () =>
-    (await node.report()).warnings.join().includes('has no mark of the');
+    (await node.report()).warnings.join().includes('lacks the marker file');
   const explain = () => node.explain();
   renameSync(folder, `${folder}.away`);
   mkdirSync(folder);
@@ -66,7 +66,9 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   const isTold = () => node.log.includes('The cluster was rolled back');
   await waitUntil(isTold, { what: 'the log tells of it', withinMs: 20_000, explain });
   const isWarned = async () =>
-    (await node.report()).warnings.join().includes(`"e2d restore ${abandoned.id}" brings it back`);
+    (await node.report()).warnings
+      .join()
+      .includes(`discard all writes since, run "e2d restore ${abandoned.id}"`);
   await waitUntil(isWarned, { what: 'the status tells of it', withinMs: 20_000, explain });
   const pairs = await clientPairs(node.endpoint);
   await haveRecorded(cluster, latest);

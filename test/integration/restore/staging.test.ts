@@ -61,7 +61,7 @@ test('a new process distrusts an earlier download, but reuses earlier staged dat
   const later = open();
   expect(await later.hasContent(sha256)).toBe(false);
   await expect(later.stage({ plan: planOf('p-1'), ...own }, { signal })).rejects.toThrow(
-    'was not taken in',
+    'is not staged',
   );
   await staging.stage({ plan: planOf('p-1'), ...own }, { signal });
   expect(await later.hasStaged(planOf('p-1'))).toBe(true);
@@ -87,7 +87,7 @@ test('S5: the plan decides whether all members bump revisions or none', async ()
   expect(chosen.jumps).toBe(0);
   expect(await newer.staging.admit({ id: 'one', sha256 }, { signal })).not.toHaveProperty('jumps');
   await expect(older.staging.stage({ plan: planOf('p-1'), ...own }, { signal })).rejects.toThrow(
-    'cannot make revisions jump',
+    'does not support --bump-revision',
   );
   const plan = { ...planOf('p-2'), snapshot: chosen };
   for (const { staging } of [newer, older]) {

@@ -63,7 +63,7 @@ test('S4: nodes whose backup directories share a path but differ in content wait
   await waitUntil(
     async () => {
       const reports = await Promise.all(cluster.nodes.map((node) => node.report()));
-      return reports.every(({ waitingFor }) => waitingFor?.sentence.includes('not the same place'));
+      return reports.every(({ waitingFor }) => waitingFor?.sentence.includes('is not shared'));
     },
     { what: 'all nodes ask', withinMs: 30_000, explain: () => cluster.explain() },
   );

@@ -145,7 +145,7 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   test('a new machine waits for an operator, because the old one may only be powered off (S2)', async () => {
     const { folder } = copyOf(library);
     const waiting = await waits(started(testStoreAt(folder, folder, [])), 'S2');
-    expect(waiting?.sentence).toContain('may still have its data');
+    expect(waiting?.sentence).toContain('may still have data');
     expect(waiting?.command).toContain('e2d restore latest');
   });
 
@@ -212,7 +212,7 @@ describe('with empty disks and no snapshot that can be restored automatically', 
       damages[damage](join(folder, id));
       const cluster = started(shelf);
       await comesBack(cluster, shelf, library.older);
-      expect(cluster.node(0).log).toMatch(new RegExp(`${id}[^"]*(passed over|left out)[^"]+`));
+      expect(cluster.node(0).log).toMatch(new RegExp(`(Skipped|Ignoring) snapshot ${id}: [^"]+`));
     },
   );
 
@@ -239,7 +239,7 @@ describe('with empty disks and no snapshot that can be restored automatically', 
     const cluster = started(shelf);
     await waits(cluster, 'S1');
     // R17: the remedy must name the key, not the backup store.
-    await cluster.node(0).hasLogged(/pass that key with --snapshot-decryption-key-file/, 10_000);
+    await cluster.node(0).hasLogged(/Pass that key with --snapshot-decryption-key-file/, 10_000);
     await cluster.node(0).stop();
     cpSync(join(folder, 'right'), join(folder, 'wrong'));
     cluster.start();

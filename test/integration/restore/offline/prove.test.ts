@@ -50,7 +50,7 @@ describe('a restore test', () => {
     const { revision } = snapshot.hashKv;
     expect(proof).toMatchObject({
       outcome: 'proven',
-      sentence: `etcd serves it at revision ${revision}, it holds ${keyCount} keys, and its hash at revision ${revision} is the one recorded.`,
+      sentence: `Restored to revision ${revision}, ${keyCount} keys; the hash at revision ${revision} matches.`,
       keys: keyCount,
       revision,
     });
@@ -65,7 +65,7 @@ describe('a restore test', () => {
     expect(await proveSnapshot(wanted)).toMatchObject({
       outcome: 'failed',
       sentence: expect.stringContaining(
-        `is ${snapshot.hashKv.hash} where ${hashKv.hash} was recorded`,
+        `is ${snapshot.hashKv.hash} instead of the recorded ${hashKv.hash}`,
       ),
     });
     await expectNothingLeft(wanted);
@@ -76,7 +76,7 @@ describe('a restore test', () => {
     const wanted = await request({ hashKv: { ...recorded(), revision } });
     expect(await proveSnapshot(wanted)).toMatchObject({
       outcome: 'failed',
-      sentence: expect.stringContaining(`reaching revision ${revision}`),
+      sentence: expect.stringContaining(`expected at least revision ${revision}`),
     });
   });
 
@@ -88,7 +88,7 @@ describe('a restore test', () => {
     const wanted = await request({ hashKv: { ...recorded(), ...over, hash: 1 } });
     expect(await proveSnapshot(wanted)).toMatchObject({
       outcome: 'inconclusive',
-      sentence: expect.stringContaining('not comparable'),
+      sentence: expect.stringContaining('the hashes cannot be compared'),
       keys: keyCount,
     });
   });
@@ -104,7 +104,7 @@ describe('a restore test', () => {
     const wanted = await request({ file });
     expect(await proveSnapshot(wanted)).toMatchObject({
       outcome: 'failed',
-      sentence: expect.stringContaining('is not a sound snapshot'),
+      sentence: expect.stringContaining('is not a valid snapshot'),
       keys: null,
       servingMs: null,
     });
@@ -142,7 +142,7 @@ describe('a restore test', () => {
       expect(await proveSnapshot(wanted)).toMatchObject({
         outcome: 'proven',
         sentence: expect.stringContaining(
-          `its hash at revision ${guarded.hashKv.revision} is the one recorded`,
+          `the hash at revision ${guarded.hashKv.revision} matches`,
         ),
         keys: tellsUsersRevision ? keyCount : null,
       });

@@ -150,7 +150,7 @@ describe('a restore', () => {
     await writeFile(join(wanted.dataDir, 'precious'), 'data');
     await expect(tool.restore(wanted)).rejects.toMatchObject({
       code: 'E2D_RESTORE_FAILED',
-      message: `${wanted.dataDir} exists already: nothing is restored over it.`,
+      message: `Cannot restore into ${wanted.dataDir}: it already exists.`,
     });
     expect(await readdir(wanted.dataDir)).toEqual(['precious']);
   });
