@@ -32,7 +32,9 @@ test('warns once about a filling database, before etcd refuses writes', async ()
     {
       level: 'warn',
       news: 'database.filling',
-      msg: 'The database takes up 18.2 MiB of its quota of 19.1 MiB, and once it is full etcd refuses every write: "e2d defrag" gives back 10.6 MiB of it, which are free.',
+      msg:
+        'The database uses 18.2 MiB of its 19.1 MiB quota. etcd rejects all writes when it ' +
+        'is full. Run "e2d defrag" to release 10.6 MiB of unused space.',
     },
   ]);
   watch.stop();

@@ -87,7 +87,10 @@ describe('S14: no member is defragmented', () => {
         machineAt(run.world, 2).killEtcd();
         await run.pass(5_000);
       },
-      { kind: 'refused', refusal: { sentence: expect.stringContaining('two would be away') } },
+      {
+        kind: 'refused',
+        refusal: { sentence: expect.stringContaining('only one member may be down at a time') },
+      },
     ],
     [
       'while a person has the cluster paused',
@@ -111,7 +114,10 @@ describe('S14: no member is defragmented', () => {
           pool.at(config.urls.clientAdvertise).transfers = () => Promise.resolve(1);
         }
       },
-      { kind: 'refused', refusal: { sentence: expect.stringContaining('is on its way') } },
+      {
+        kind: 'refused',
+        refusal: { sentence: expect.stringContaining('is transferring a copy of its database') },
+      },
     ],
   ])('%s', async (_, happen, obstacle) => {
     const cluster = await fragmented();

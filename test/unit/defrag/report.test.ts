@@ -40,14 +40,16 @@ describe('a defragmentation', () => {
       {
         level: 'info',
         news: 'database.fragmented',
-        sentence: expect.stringMatching(/^800\.0 MiB of the database of b are free, .* up to 3s$/),
+        sentence: expect.stringMatching(
+          /^the database of b has 800\.0 MiB of unused space.* up to 3s$/,
+        ),
       },
     ]);
     run.done('defragment', { members: [{ ...database, laterBytes: 2 ** 20, stallMs: 1_200 }] });
     expect(tell(run)).toMatchObject([
       {
         news: 'database.defragmented',
-        sentence: 'databases were defragmented: b from 900.0 MiB to 1.0 MiB in 1.2s (expected: 3s)',
+        sentence: 'defragmented b from 900.0 MiB to 1.0 MiB in 1.2s (expected: 3s)',
       },
     ]);
   });
@@ -58,7 +60,9 @@ describe('a defragmentation', () => {
     const warning = {
       level: 'warn',
       news: 'database.fragmented',
-      sentence: expect.stringMatching(/about 1m30s, longer than .*: run "e2d defrag" when/),
+      sentence: expect.stringMatching(
+        /about 1m30s, longer than .*\. Run "e2d defrag" at a convenient time/,
+      ),
     };
     expect([...tell(run), ...tell(run)]).toMatchObject([warning]);
     run.send(observed(2_000, { members, statuses: statuses('a', 'b', 'c') }));
@@ -66,9 +70,9 @@ describe('a defragmentation', () => {
   });
 
   test.each([
-    [{ kind: 'busy', holder: 'c' }, /the others wait: c changes/],
-    [{ kind: 'failed', fault: { code: 'deadline', message: 'too late' } }, /wait: too late$/],
-    [{ kind: 'tooLong', database }, /b would serve nobody for about 3s$/],
+    [{ kind: 'busy', holder: 'c' }, /the remaining members were postponed: c is already changing/],
+    [{ kind: 'failed', fault: { code: 'deadline', message: 'too late' } }, /postponed: too late$/],
+    [{ kind: 'tooLong', database }, /b would be unavailable for about 3s$/],
   ] as const)('that was blocked is logged with the reason: %o', (obstacle, expected) => {
     const [run, tell] = [weighing(), teller()];
     run.done('weighDefragmentation', [database]).done('defragment', { members: [], obstacle });

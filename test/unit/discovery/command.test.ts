@@ -34,5 +34,5 @@ test('aborting a command also kills its child processes', async () => {
 });
 
 test('a command with endless output is stopped', async () => {
-  await expect(byCommand('yes 10.0.0.1')(bounds())).rejects.toThrow('prints more than');
+  await expect(byCommand('yes 10.0.0.1')(bounds())).rejects.toThrow('printed more than');
 });

@@ -58,9 +58,12 @@ test('S1: a failing source keeps its last result, is logged once, and is retried
   for (let look = 0; look < 4; look += 1) await turn();
   expect(found).toEqual(Array(4).fill(['10.0.0.1:7980']));
   expect(pauses).toEqual([0, 60_000, 5_000, 10_000, 20_000]);
-  expect(told).toEqual(['exec finds 10.0.0.1:7980.', expect.stringContaining('cannot tell where')]);
+  expect(told).toEqual([
+    'exec finds 10.0.0.1:7980.',
+    expect.stringContaining('--peer-discovery exec failed'),
+  ]);
   // S20: the warning contains neither the command nor its output.
-  expect(watch.warnings().join()).toMatch(/ended with 3\. Run it by hand/);
+  expect(watch.warnings().join()).toMatch(/exited with 3\. Run it manually/);
   expect(watch.warnings().join()).not.toMatch(/gone|touch/);
 });
 
@@ -81,7 +84,9 @@ test('S1: a source is unanswered until it answers, and again while it fails', as
   const once = `test -e ${flag} && exit 3; touch ${flag}; echo 10.1.0.1`;
   const { watch, turn } = follow([once]);
   onTestFinished(async () => (await import('node:fs')).rmSync(flag, { force: true }));
-  expect(watch.unanswered()).toEqual([expect.stringContaining('exec has yet to tell')]);
+  expect(watch.unanswered()).toEqual([
+    expect.stringContaining('exec has not returned a result yet'),
+  ]);
   expect(watch.warnings()).toEqual([]);
   await turn();
   // A source that lists a different address of this machine is no reason to wait.
@@ -99,7 +104,7 @@ test('warns while a source lists a different address of this machine', async () 
   writeFileSync(file, '10.1.0.1 10.1.0.2');
   await turn();
   const warning = expect.stringContaining(
-    'names this machine as 10.1.0.1, but it tells the others',
+    'lists this machine as 10.1.0.1, but the node advertises',
   );
   expect(told).toEqual([expect.stringContaining('finds'), warning]);
   expect(watch.warnings()).toEqual([warning]);

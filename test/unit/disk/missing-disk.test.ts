@@ -21,7 +21,7 @@ test('S1: a container detects the empty mount point of a disk that is mounted la
 
   const bare = { dataDir: await folderIn(tmpdir()), env };
   await writeMark(bare, { isApart: true });
-  const missing = { problem: expect.stringContaining('was on a disk of its own') };
+  const missing = { problem: expect.stringContaining('was on a separate disk') };
   expect(await findMissingDisk(bare.dataDir, bare)).toMatchObject(missing);
   expect(await findMissingDisk(join(bare.dataDir, 'e2d'), bare)).toMatchObject(missing);
   expect(await findMissingDisk(await folderIn(tmpdir()), bare)).toBeNull();

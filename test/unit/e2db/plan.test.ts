@@ -25,21 +25,20 @@ test.each<readonly [object, string | undefined, string]>([
   [{}, undefined, 'reads all rows of people'],
   [{ id: 1 }, undefined, 'reads people by the primary key id'],
   [{ id: oneOf([1, 5]) }, undefined, 'reads people by 2 ranges of the primary key id'],
-  [{ name: 'Ada', team: 'x' }, undefined, 'by the index name, leaves out rows that do not pass'],
+  [{ name: 'Ada', team: 'x' }, undefined, 'by the index name, skips rows that do not match'],
   [{ name: startsWith('A') }, undefined, 'reads people by the index name'],
   [{ team: 'x' }, undefined, 'reads people by the index team'],
   [{ team: 'x' }, 'age', 'reads people by the index team+age'],
   [{ team: 'x', age: above(1) }, 'age', 'reads people by the index team+age'],
   [{ team: 'x', age: above(1) }, 'name', 'team+age, sorts the rows in memory by name'],
-  [and({ age: above(1) }, { age: below(9) }), undefined, 'reads all rows of people, leaves out'],
-  [or({ id: 1 }, { id: 2 }), undefined, 'reads all rows of people, leaves out'],
+  [and({ age: above(1) }, { age: below(9) }), undefined, 'reads all rows of people, skips'],
+  [or({ id: 1 }, { id: 2 }), undefined, 'reads all rows of people, skips'],
   [{}, 'name', 'reads people by the index name'],
   [{}, 'joined', 'reads all rows of people, sorts the rows in memory by joined'],
 ])('%j, ordered by %s: %s', (filter, order, sentence) => {
   const asked = order === undefined ? undefined : { columns: [order], backwards: false };
   const plan = planFor(people, filter, asked);
   const words = explain(people, plan);
-  if (sentence.startsWith('reads') && !sentence.endsWith('leaves out'))
-    expect(words).toBe(sentence);
+  if (sentence.startsWith('reads') && !sentence.endsWith('skips')) expect(words).toBe(sentence);
   else expect(words).toContain(sentence);
 });

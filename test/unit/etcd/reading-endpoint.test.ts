@@ -30,7 +30,9 @@ test.each(names)('%s reaches etcd only if it is read-only', async (name) => {
     (problem: Error) => problem.message,
   );
   const isAsking = asking.includes(name);
-  expect(await called).toBe(isAsking ? 'asked' : 'This e2d only observes, and changes nothing.');
+  expect(await called).toBe(
+    isAsking ? 'asked' : 'This e2d is in observe mode and makes no changes.',
+  );
   expect(reached).toEqual(isAsking ? [name] : []);
 });
 

@@ -354,7 +354,7 @@ describe('indirect probes', () => {
     expect(standing()).toEqual([]);
     await pinged(60);
     expect(standing()).toEqual([
-      expect.stringMatching(/^pings for node "somebody" reach this one, n1, at 10\.0\.0\.1:/),
+      expect.stringMatching(/^this node, n1, receives pings for node "somebody" at 10\.0\.0\.1:/),
     ]);
     await pool.clock.run(6 * 60_000);
     await pinged(30);

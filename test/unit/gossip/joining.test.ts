@@ -78,7 +78,8 @@ describe('nodes that search for each other', () => {
     expect(alone.gossip.seeksNobody()).toBe(true);
     const told = node.problems.filter(({ code }) => code === 'silentAddress');
     expect(told.map(({ message }) => message)).toEqual([
-      `no node answers at gossip address ${bootstrap[2]}: this one, at ${bootstrap[0]}, goes on looking`,
+      `no node answers at gossip address ${bootstrap[2]}; this node (${bootstrap[0]}) ` +
+        'keeps trying',
     ]);
     await pool.start('n3', { bootstrap });
     await pool.clock.run(100);
@@ -292,8 +293,8 @@ describe('one name at two addresses', () => {
     const [first] = nodes as [PoolNode];
     expect(first.gossip.view().members.get('n3')?.addr).toBe('10.0.0.3');
     expect(first.problems.map(({ code }) => code)).toEqual(['nameConflict']);
-    expect(first.problems[0]?.message).toContain('n3: one at 10.0.0.3:7946');
-    expect(first.problems[0]?.message).toContain('another at 10.0.0.33:7946');
+    expect(first.problems[0]?.message).toContain('n3, at 10.0.0.3:7946');
+    expect(first.problems[0]?.message).toContain('and at 10.0.0.33:7946');
     expect(impostor.problems.map(({ code }) => code)).toContain('nameConflict');
     expect(first.events.filter(({ type }) => type === 'failed')).toEqual([]);
     await pool.clock.run(60_000);

@@ -57,8 +57,8 @@ describe('keys', () => {
   });
 
   test.each([
-    { what: 'another key', keyring: new Keyring([key(2)]), words: /does not share our gossip key/ },
-    { what: 'no key', keyring: undefined, words: /without encryption, but this node has a/ },
+    { what: 'another key', keyring: new Keyring([key(2)]), words: /uses a different gossip key/ },
+    { what: 'no key', keyring: undefined, words: /sends unencrypted gossip, but this node has a/ },
   ])(
     'a node with $what stays outside, and each side reports it once',
     async ({ keyring, words }) => {
@@ -85,7 +85,7 @@ describe('keys', () => {
     for (let packet = 0; packet < 10; packet += 1) pool.network.inject(stranger, to, bytes);
     expect(aliveNames(node)).toEqual(['n1']);
     expect(node.problems).toHaveLength(1);
-    expect(node.problems[0]?.message).toContain('10.9.9.9:9 does not share our gossip key');
+    expect(node.problems[0]?.message).toContain('10.9.9.9:9 uses a different gossip key');
   });
 
   test('are introduced without downtime: plaintext is sent, then only accepted, then refused', async () => {

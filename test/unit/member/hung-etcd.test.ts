@@ -96,12 +96,12 @@ test.each<[string, Scene, string | null]>([
   [
     'it waits for a disk',
     { signs: { condition: 'disk', responds: false, serves: false } },
-    'waits for a disk',
+    'blocked on an unresponsive disk',
   ],
   [
     'nobody knows where it listens',
     { signs: { condition: 'other', responds: null, serves: false } },
-    'addresses at which it listens',
+    'listen addresses are unknown',
   ],
   [
     'one of its ports answers',
@@ -111,17 +111,17 @@ test.each<[string, Scene, string | null]>([
   [
     'it waits for quorum',
     { signs: { condition: 'other', responds: true, serves: false }, hasServed: false },
-    'waits for quorum',
+    'waiting for quorum',
   ],
   [
     'it has not served yet',
     { signs: { condition: 'other', responds: false, serves: false }, hasServed: false },
-    'reading its data',
+    'loading its data',
   ],
   [
     'another member has its turn',
     { signs: { condition: 'other', responds: false, serves: false }, holder: 'node-b' },
-    'node-b changes or restarts',
+    'node-b is changing or restarting',
   ],
   [
     'the cluster is paused',

@@ -89,7 +89,9 @@ describe('a manual restore that replaces a cluster', () => {
     const settled = peer('b', { status: 'running', data: 'readable', lineage: 'l2' });
     await expect(startBeside({ peers: [settled], own: ofFile })).rejects.toMatchObject({
       code: 'E2D_DATA_AT_STAKE',
-      message: expect.stringContaining('does not tell its cluster, and b serves already'),
+      message: expect.stringContaining(
+        'from a snapshot of unknown origin, and b is already serving',
+      ),
     });
     const joined = { ...settled, clusterId: 'c2' };
     expect(await startBeside({ peers: [joined], own: ofFile }), 'of our own').toEqual(['launch']);

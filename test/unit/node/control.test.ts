@@ -32,7 +32,7 @@ test('a node answers while it waits to start, and then keeps its socket and port
   for (const method of ['status', 'inspect']) {
     await expect(ask(method)).rejects.toMatchObject({
       code: 'E2D_NOT_READY',
-      message: expect.stringMatching(/has waited for \d+s: the cloud is silent\.$/),
+      message: expect.stringMatching(/\(waiting for \d+s\): the cloud is silent\.$/),
       remedy: 'Give --host.',
     });
   }
@@ -67,8 +67,10 @@ test('S1: writes nothing where a disk is missing, and commands and HTTP still an
   const asked = askNode(controlSocketOf(config.stateDir), { method: 'status' }, { timeoutMs: 1 });
   await expect(asked).rejects.toMatchObject({
     code: 'E2D_NOT_RUNNING',
-    message: `This node does not run before a disk is there: ${config.stateDir} was on a disk mounted at ${config.dataDir}, and nothing is mounted there now.`,
-    remedy: expect.stringContaining('To let it run: mount it again; '),
+    message:
+      `This node cannot run because a disk is missing: ${config.stateDir} was on a disk ` +
+      `mounted at ${config.dataDir}, and nothing is mounted there now.`,
+    remedy: expect.stringContaining('To fix this: mount the disk again. '),
   });
 });
 
@@ -80,7 +82,7 @@ test('commands report why a node exited, until it is started again', async () =>
     const control = new NodeControl(createLog({ level: 'fatal', format: 'json' }));
     await control.leaveWord(new Error('of a folder that another e2d has'));
     await control.takeStateDir(folder);
-    await expect(ask()).rejects.toThrow(/: there is no socket /);
+    await expect(ask()).rejects.toThrow(/: the control socket .* does not exist/);
     await control.leaveWord(thrown);
     await control.close();
   };
@@ -92,10 +94,10 @@ test('commands report why a node exited, until it is started again', async () =>
   });
   await ending(null);
   await expect(ask()).rejects.toMatchObject({
-    message: expect.stringMatching(/: it was told to stop, \ds ago\.$/),
+    message: expect.stringMatching(/: it was stopped on request \ds ago\.$/),
     // A later start may have failed before it locked the state directory.
-    remedy: expect.stringMatching(/ If somebody has tried since, the log of e2d says why /),
+    remedy: expect.stringMatching(/ If a later start failed, the e2d log shows why\./),
   });
   await writeFile(join(folder, 'last-end.json'), '{"at":');
-  await expect(ask()).rejects.toThrow(/: there is no socket /);
+  await expect(ask()).rejects.toThrow(/: the control socket .* does not exist/);
 });

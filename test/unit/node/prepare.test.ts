@@ -168,7 +168,7 @@ describe('a node’s identity', () => {
     const planned = { ...secure, plan: pinned('launched') };
     await expect(prepare({ identity: planned, survey: readable })).rejects.toMatchObject({
       code: 'E2D_TLS_MIGRATION',
-      remedy: expect.stringContaining('options for TLS of before'),
+      remedy: expect.stringContaining('its previous TLS options'),
     });
   });
 

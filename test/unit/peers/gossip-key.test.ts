@@ -46,9 +46,12 @@ describe('the text of a key file', () => {
   });
 
   test.each([
-    ['', /holds no key/],
-    ['# only words\n', /holds no key/],
-    [`${Buffer.alloc(31, 7).toString('base64')}`, /^Line 1 .* neither base64 nor hexadecimal/],
+    ['', /contains no key/],
+    ['# only words\n', /contains no key/],
+    [
+      `${Buffer.alloc(31, 7).toString('base64')}`,
+      /^Line 1 .* is not a key of 16, 24 or 32 bytes in base64 or hex/,
+    ],
     [`\n${Buffer.alloc(33, 7).toString('hex')}`, /^Line 2 /],
     [bytes.toString('base64').replace('=', '!'), /^Line 1 /],
     [`${bytes.toString('base64').slice(0, -2)}9=`, /^Line 1 /],
@@ -80,7 +83,7 @@ describe('a key file', () => {
 
   test.each([0o440, 0o640])('of mode %o is accepted with a warning', async (mode) => {
     const { warnings } = await readGossipKeyFile(await file(bytes.toString('hex'), mode));
-    expect(warnings).toEqual([expect.stringContaining('by its whole group')]);
+    expect(warnings).toEqual([expect.stringContaining('is group-readable')]);
   });
 
   test.each([0o644, 0o604, 0o660, 0o602])('of mode %o is refused', async (mode) => {

@@ -101,7 +101,7 @@ describe('gossip keys from a file', () => {
     await look(() => problem().includes('Line 1'));
     for (let times = 0; times < 3; times += 1) await look(() => true);
     expect(keys.keyring.primary.export()).toEqual(oldKey);
-    expect(told('warn')).toEqual(['the gossip keys stay as they were']);
+    expect(told('warn')).toEqual(['still using the previous gossip keys']);
     expect(keys.warnings()).toEqual([expect.stringContaining('Line 1')]);
     await rm(path);
     await look(() => problem().includes('cannot be read'));

@@ -49,7 +49,9 @@ test('a discovery source is pending until its first lookup has finished', async 
     log: { info: () => undefined, warn: () => undefined },
   } as const;
   gossip.discover(parts, 3);
-  expect(gossip.discoveryProblems()).toEqual([expect.stringContaining('static has yet to tell')]);
+  expect(gossip.discoveryProblems()).toEqual([
+    expect.stringContaining('static has not returned a result yet'),
+  ]);
   await looked;
   expect(gossip.discoveryProblems()).toEqual([]);
   expect(gossip.search().silent).toEqual(['10.0.0.2:7980']);

@@ -70,7 +70,7 @@ test.each([
 });
 
 test('a failing --peer-discovery source emits an event when it fails and when it recovers', async () => {
-  const problems = ['--peer-discovery dns cannot tell where the others are: no answer'];
+  const problems = ['--peer-discovery dns failed: no answer'];
   const looks = { count: 0 };
   const discoveryProblems = () => {
     looks.count += 1;
@@ -101,7 +101,7 @@ test('a failing --peer-discovery source emits an event when it fails and when it
 });
 
 test('the first response of a discovery source emits an event immediately', () => {
-  let problems = ['--peer-discovery dns has yet to tell where the others are'];
+  let problems = ['--peer-discovery dns has not returned a result yet'];
   const looks$ = new Subject<void>();
   const discoveryProblems = () => problems;
   const gossip = { peers: () => [], peers$: () => NEVER, looks$, discoveryProblems };

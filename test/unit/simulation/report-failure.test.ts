@@ -15,7 +15,7 @@ describe('the report of a failing seed', () => {
       'Seed 41 (5 nodes) fails:',
       '  S11 at 12.3s: member 1a: the member is well',
       '  liveness at 12.3s: n2 hangs',
-      'The last transitions:',
+      'Last transitions:',
       '     1.000s n1 one',
       '     2.000s n2 two',
       'Reproduce it: npm run simulate -- --seed 41',

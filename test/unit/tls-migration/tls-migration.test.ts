@@ -102,15 +102,15 @@ describe('a step that cuts a member off is refused', () => {
     ['another address: not our business', 'done', known('http://10.0.0.9:2380'), null, null],
     ['plain stays plain', 'plain', known(plainPeer), null, null],
     ['the first step', 'prepare', known(plainPeer), null, null],
-    ['TLS at once', 'done', known(plainPeer), null, /over plain HTTP only/],
-    ['switch at once', 'switch', known(plainPeer), null, /over plain HTTP only/],
+    ['TLS at once', 'done', known(plainPeer), null, /only over plain HTTP/],
+    ['switch at once', 'switch', known(plainPeer), null, /only over plain HTTP/],
     ['switch before it is known', 'switch', known(plainPeer), register([plainPeer]), /plain HTTP/],
     [
       'switch while another is plain',
       'switch',
       known(plainPeer),
       register(both, 'prepared', 'plain'),
-      /^Not every member can talk TLS to this node yet: n3\.$/,
+      /^These members cannot connect to this node over TLS yet: n3\.$/,
     ],
     ['switch', 'switch', known(plainPeer), register(both, 'prepared', 'switched'), null],
     ['the end at once', 'done', known(plainPeer), register(both, 'prepared', 'prepared'), null],
@@ -121,16 +121,16 @@ describe('a step that cuts a member off is refused', () => {
       'prepare',
       known(securePeer),
       register([securePeer], 'done', 'done'),
-      /look for this node over TLS only/,
+      /connect to this node only over TLS/,
     ],
-    ['back to plain from the end', 'plain', known(securePeer), null, /over TLS only/],
+    ['back to plain from the end', 'plain', known(securePeer), null, /only over TLS/],
     ['back to plain', 'plain', known(plainPeer), register(both, 'prepared', 'plain'), null],
     [
       'back to plain too early',
       'plain',
       known(plainPeer),
       register(both, 'prepared', 'switched'),
-      /could not reach members that listen over TLS: n3\.$/,
+      /cannot reach the members that listen over TLS: n3\.$/,
     ],
   ])('%s: %s', async (_, step, who, seen, sentence) => {
     const { urls, tls } = await at(step);
@@ -153,11 +153,14 @@ describe('the migration progress message', () => {
     ],
     [
       ['switched', 'prepared', 'prepared'],
-      'TLS migration: n2, n3 prepared; n1 switched to TLS among members. Next: restart n2, n3 with --tls-migration=switch, one at a time',
+      'TLS migration: n2, n3 prepared; n1 switched to peer TLS. Next: restart n2, n3 with ' +
+        '--tls-migration=switch, one at a time',
     ],
     [
       ['done', 'switched', 'done'],
-      'TLS migration: n2 switched to TLS among members; n1, n3 done. Plain HTTP is still served to clients: let them all use https, then restart n2 without --tls-migration, one at a time',
+      'TLS migration: n2 switched to peer TLS; n1, n3 done. Clients can still use plain ' +
+        'HTTP. Switch all clients to https, then restart n2 without --tls-migration, one at ' +
+        'a time',
     ],
   ])('%j', (standings, sentence) => {
     expect(tlsProgressMessage(members(...standings))).toBe(sentence);

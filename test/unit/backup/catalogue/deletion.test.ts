@@ -41,15 +41,15 @@ describe('deleting a snapshot by name', () => {
   });
 
   test.each([
-    ['the newest', newest, /the newest of its lineage\./],
-    ['the newest that was proven', proven, /the newest of its lineage that was proven\./],
-    ['the only one of another lineage', ofFir, /the newest of its lineage\./],
+    ['the newest', newest, /Newest snapshot of its lineage\./],
+    ['the newest that was proven', proven, /Newest restore-tested snapshot of its lineage\./],
+    ['the only one of another lineage', ofFir, /Newest snapshot of its lineage\./],
   ])('keeps %s unless forced', (_, one, said) => {
     expect(() => check([plain, one])).toThrow(said);
     expect(() => check([plain, one], true)).not.toThrow();
   });
 
   test('keeps a snapshot that e2d did not write, even if forced', () => {
-    expect(() => check([single], true)).toThrow(/e2d did not put it there/);
+    expect(() => check([single], true)).toThrow(/e2d did not create it/);
   });
 });

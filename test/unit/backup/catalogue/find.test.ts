@@ -55,22 +55,26 @@ describe('"latest" is the snapshot that a lost cluster would be restored from', 
   test('with several lineages, from the cluster’s lineage or not at all', () => {
     expect(findEntry([ofOther, ...entries], 'latest', 'oak')).toBe(newest);
     expect(errorOf('latest', [ofOther, ...entries]).message).toBe(
-      'The store holds lineages fir, oak, and "latest" could be of any.',
+      '"latest" is ambiguous: the backup store has lineages fir, oak.',
     );
   });
 });
 
 describe('a snapshot is not found', () => {
   test.each([
-    ['2026-11', '2 snapshots begin with "2026-11".', `Did you mean ${newest.id}, or ${before.id}?`],
-    ['aaaaaa', 'There is no snapshot "aaaaaa".', `Did you mean ${before.id}?`],
+    [
+      '2026-11',
+      '2 snapshot IDs start with "2026-11".',
+      `Did you mean ${newest.id}, or ${before.id}?`,
+    ],
+    ['aaaaaa', 'Snapshot "aaaaaa" was not found.', `Did you mean ${before.id}?`],
     [
       '2019-05-07T18:28:02Z-000977',
-      'There is no snapshot "2019-05-07T18:28:02Z-000977".',
+      'Snapshot "2019-05-07T18:28:02Z-000977" was not found.',
       `Did you mean ${etcdManagerEntry.id}?`,
     ],
-    ['none', 'There is no snapshot "none".', '"e2d snapshot list" shows those that there are.'],
-    ['', 'There is no snapshot "".', '"e2d snapshot list" shows those that there are.'],
+    ['none', 'Snapshot "none" was not found.', 'Run "e2d snapshot list" to see the snapshots.'],
+    ['', 'Snapshot "" was not found.', 'Run "e2d snapshot list" to see the snapshots.'],
   ])('by "%s"', (text, message, remedy) => {
     const { code, exit, ...error } = errorOf(text);
     expect({ code, exit }).toEqual({ code: 'E2D_SNAPSHOT_UNKNOWN', exit: 2 });
@@ -87,6 +91,6 @@ describe('a snapshot is not found', () => {
   });
 
   test('in an empty store', () => {
-    expect(errorOf('latest', []).message).toBe('The store holds no snapshot.');
+    expect(errorOf('latest', []).message).toBe('The backup store has no snapshots.');
   });
 });

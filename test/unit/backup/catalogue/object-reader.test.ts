@@ -54,7 +54,7 @@ test('a read failure is temporary and affects only that object', async () => {
   store.fail('read', 'E2D_STORE_MISSING', { times: 1 });
   store.fail('read', 'E2D_STORE_DENIED', { times: 1 });
   store.fail('read', 'E2D_STORE_UNREACHABLE', { times: 1 });
-  const gone = { ok: false, isBroken: false, problem: 'went away while it was read' };
+  const gone = { ok: false, isBroken: false, problem: 'was deleted while it was being read' };
   expect(await reader.read(object, bounds)).toEqual(gone);
   const denied = { ok: false, isBroken: false, problem: expect.stringContaining('DENIED') };
   expect(await reader.read(object, bounds)).toEqual(denied);

@@ -55,7 +55,7 @@ describe('pruning', () => {
     const { removed, failed, plan } = await prune(store);
     expect(store.keys).toEqual(keysOf(newest, ofOther));
     expect(removed.map(({ id }) => id).sort()).toEqual([oldest.id, middle.id]);
-    expect(removed[0]?.reason).toBe('It is older than 0 s.');
+    expect(removed[0]?.reason).toBe('Older than 0 s.');
     expect(failed).toEqual([]);
     expect(plan.verdicts).toHaveLength(3);
   });
@@ -147,7 +147,7 @@ describe('pruning', () => {
     store.put(recordKey(oldest.id), '{');
     const { removed, problems } = await prune(store);
     expect(removed).toEqual([]);
-    expect(problems).toEqual([`Snapshot ${oldest.id} is left out: its e2d.json is not JSON.`]);
+    expect(problems).toEqual([`Ignoring snapshot ${oldest.id}: its e2d.json is not valid JSON.`]);
     expect(store.keys).toEqual(keysOf(newest, oldest));
   });
 
@@ -211,7 +211,7 @@ describe('an unfinished upload', () => {
   test('is removed when later snapshots span several days', async () => {
     const store = cutOff(old, fill(newest, ...since));
     const { removed } = await prune(store, { policy });
-    const reason = 'Its upload was begun over a day ago and never finished.';
+    const reason = 'Its upload started over a day ago and never finished.';
     expect(removed).toEqual([{ id: old.id, reason }]);
     expect(store.keys).toEqual(keysOf(newest, ...since));
   });

@@ -180,25 +180,25 @@ describe('an unusable snapshot is skipped with a message', () => {
   const { id } = record;
   const other = buildRecord({ suffix: 'ffffff' });
   test.each([
-    ['not JSON', recordKey(id), '{', 'its e2d.json is not JSON.'],
-    ['not an object', recordKey(id), '7', 'its e2d.json is not what e2d writes ('],
+    ['not JSON', recordKey(id), '{', 'its e2d.json is not valid JSON.'],
+    ['not an object', recordKey(id), '7', 'its e2d.json does not match what e2d writes ('],
     [
       'of a later version',
       recordKey(id),
       JSON.stringify({ ...record, version: 2 }),
-      'its e2d.json has version 2, which this e2d does not know.',
+      'its e2d.json has version 2, which this e2d does not support.',
     ],
     [
       'with a value that cannot be',
       recordKey(id),
       JSON.stringify({ ...record, revision: -1 }),
-      'its e2d.json is not what e2d writes (revision: ',
+      'its e2d.json does not match what e2d writes (revision: ',
     ],
     [
       'of another snapshot',
       recordKey(id),
       JSON.stringify(other),
-      `its e2d.json is that of "${other.id}".`,
+      `its e2d.json belongs to snapshot "${other.id}".`,
     ],
     ['huge', recordKey(id), ' '.repeat(2 << 20), 'its e2d.json is larger than 1048576 bytes.'],
   ])('when its record is %s', async (_, key, text, problem) => {
@@ -207,7 +207,7 @@ describe('an unusable snapshot is skipped with a message', () => {
     const { entries, problems } = await listingOf(store);
     expect(entries.map((entry) => entry.id)).toEqual([other.id]);
     expect(problems).toHaveLength(1);
-    expect(problems[0]).toContain(`Snapshot ${id} is left out: ${problem}`);
+    expect(problems[0]).toContain(`Ignoring snapshot ${id}: ${problem}`);
   });
 
   test.each([
@@ -241,7 +241,9 @@ describe('an unusable snapshot is skipped with a message', () => {
     store.list = async () => [...objects, ...closed];
     const { entries, problems, unknown } = await listingOf(store);
     expect(entries.map((entry) => entry.id)).toEqual([other.id]);
-    const problem = `Snapshot ${id} is left out: its folder may not be looked into (EACCES): let the user that e2d runs as own it.`;
+    const problem =
+      `Ignoring snapshot ${id}: its directory is not accessible (EACCES). Make the user that ` +
+      'runs e2d its owner.';
     expect(problems).toEqual([problem]);
     expect(unknown).toEqual([{ id, isOwn: true, lineage: null, isBroken: false, problem }]);
   });
@@ -252,7 +254,7 @@ describe('an unusable snapshot is skipped with a message', () => {
     await store.remove(recordKey(id), { signal });
     const { entries, problems } = await listingOf(store);
     expect(entries).toEqual([]);
-    expect(problems).toEqual([`Snapshot ${id} is left out: it has no etcd.backup.gz.`]);
+    expect(problems).toEqual([`Ignoring snapshot ${id}: it has no etcd.backup.gz.`]);
   });
 
   test.each([
@@ -284,14 +286,14 @@ describe('an unusable snapshot is skipped with a message', () => {
     store.fail('read', 'E2D_STORE_MISSING');
     const { entries, problems } = await listingOf(store);
     expect(entries).toEqual([]);
-    expect(problems[0]).toContain('its e2d.json went away while it was read.');
+    expect(problems[0]).toContain('its e2d.json was deleted while it was being read.');
   });
 
   test('when its time is unknown', async () => {
     const meta = { 'by-hand/_etcd_backup.meta': '{"etcdVersion":"3.5.7"}' };
     const store = new MemoryStore({ 'by-hand/etcd.backup.gz': 'x', ...meta });
     const { problems } = await listingOf(store);
-    expect(problems).toEqual(['Snapshot by-hand is left out: nothing says when it was taken.']);
+    expect(problems).toEqual(['Ignoring snapshot by-hand: it has no valid timestamp.']);
   });
 
   test('but an unreadable restore test record keeps the snapshot and the previous test', async () => {
@@ -301,7 +303,8 @@ describe('an unusable snapshot is skipped with a message', () => {
     const { entries, problems } = await listingOf(store);
     expect(entries).toMatchObject([{ id, proof: { outcome: 'proven' } }]);
     expect(problems).toEqual([
-      `A proof of snapshot ${id} is left out: e2d.proof-20261121T103001Z.json is not JSON.`,
+      `Ignoring a restore test result of snapshot ${id}: e2d.proof-20261121T103001Z.json ` +
+        'is not valid JSON.',
     ]);
   });
 });

@@ -93,8 +93,8 @@ describe('stored changes', () => {
     await stored(objects, range(13, 15), { ...written, hash: new RunningHash(at) });
     await expect(readAll(objects)).rejects.toMatchObject({
       code: 'E2D_CHAIN_BROKEN',
-      message: expect.stringContaining('revision 13 is stored twice, and differs'),
-      remedy: 'Revision 12 is the newest that can be reached here.',
+      message: expect.stringContaining('revision 13 is stored twice with different content'),
+      remedy: 'The newest revision that this change log can restore is 12.',
     });
   });
 
@@ -118,8 +118,8 @@ describe('stored changes', () => {
     const whole = Buffer.from(await bytesOf(objects, last));
     objects.put(last, whole.subarray(0, -20));
     await expect(readAll(objects)).rejects.toMatchObject({
-      message: expect.stringContaining('revisions 13 to 14 cannot be reached'),
-      remedy: 'Revision 12 is the newest that can be reached here.',
+      message: expect.stringContaining('revisions 13 to 14 cannot be restored'),
+      remedy: 'The newest revision that this change log can restore is 12.',
     });
     expect(await readAll(objects, null, 12)).toHaveLength(2);
   });

@@ -125,7 +125,10 @@ test.each<[string, WatchAnswer[][], object]>([
       [told([]), told([11, 12])],
       [told([]), told([11, 11, 12, 13])],
     ],
-    { segments: ['11-12'], ended: [null, 'what etcd has as revision 12 is not what is stored'] },
+    {
+      segments: ['11-12'],
+      ended: [null, 'revision 12 in etcd differs from the one in the backup store'],
+    },
   ],
 ])('a follower %s', async (_, watches, expected) => {
   expect(await follow(...watches)).toMatchObject(expected);

@@ -77,8 +77,8 @@ describe('the encrypted layout', () => {
 
   test.each([
     ['negative', '01', 'negative'],
-    ['without an end', 'ff'.repeat(12), 'no end'],
-    ['huge', 'feffffffffffffff7f', 'more than the 1000000 allowed'],
+    ['without an end', 'ff'.repeat(12), 'length field is invalid'],
+    ['huge', 'feffffffffffffff7f', 'exceeds the limit of 1000000'],
   ])('is refused with a length that is %s', async (_, varint, why) => {
     const head = Buffer.concat([Buffer.from('ENCRYPTED:'), Buffer.from(varint, 'hex')]);
     const reading = joined(decrypt(chunksOf(Buffer.concat([head, Buffer.alloc(64)])), options));

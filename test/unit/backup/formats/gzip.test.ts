@@ -101,7 +101,7 @@ describe('gunzip', () => {
     const longer = Buffer.concat([gzipSync(text), behind]);
     for (const size of [7, longer.length - behind.length, 100_000]) {
       const chunks = () => chunksOf(longer, [size]);
-      await expect(joined(gunzip(chunks()))).rejects.toThrow('behind the end');
+      await expect(joined(gunzip(chunks()))).rejects.toThrow('extra bytes after');
       expect((await joined(gunzip(chunks(), { trailing: 'ignore' }))).equals(text)).toBe(true);
     }
   });

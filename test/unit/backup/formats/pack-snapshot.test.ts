@@ -99,7 +99,7 @@ describe('a packed snapshot', () => {
     const content = databaseOf(3);
     const options = { compression: 'none', key: null, contentBytes: content.length } as const;
     const pack = packSnapshot(chunksOf(content), options);
-    expect(() => pack.summary()).toThrow('not been packed');
+    expect(() => pack.summary()).toThrow('not fully packed');
     await joined(pack.stored);
     expect(pack.summary().contentBytes).toBe(content.length);
   });

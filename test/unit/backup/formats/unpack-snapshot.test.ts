@@ -202,18 +202,20 @@ describe('unpacking', () => {
   test('uses the other meta page when the last one written is torn', async () => {
     const torn = flipped(database, 70);
     expect((await unpack(torn)).bytes).toEqual(torn);
-    await expect(unpack(flipped(torn, 4096 + 70))).rejects.toThrow('no meta page');
+    await expect(unpack(flipped(torn, 4096 + 70))).rejects.toThrow('no valid meta page');
   });
 
   test('aborts a stream that would fill the disk', async () => {
     const bomb = gzipSync(Buffer.concat([database, Buffer.alloc(20_000_000)]));
     const maxContentBytes = 100_000;
-    await expect(unpack(bomb, { maxContentBytes })).rejects.toThrow('more than the 100000 bytes');
+    await expect(unpack(bomb, { maxContentBytes })).rejects.toThrow(
+      'exceeds the limit of 100000 bytes',
+    );
     const huge = databaseOf(100);
     const { stored: sealed } = await packed(huge, { compression: 'none', key: keyOf(1) });
     const limited = { maxContentBytes, keys: [keyOf(1)] };
-    await expect(unpack(sealed, limited)).rejects.toThrow('more than the 100000 allowed');
-    await expect(unpack(huge, limited)).rejects.toThrow('more than the 100000 bytes');
+    await expect(unpack(sealed, limited)).rejects.toThrow('bytes exceeds the limit of 100000');
+    await expect(unpack(huge, limited)).rejects.toThrow('exceeds the limit of 100000 bytes');
   });
 
   test('replaces a file, but leaves it unchanged after a failure', async () => {

@@ -89,7 +89,7 @@ describe('an operator is warned', () => {
   test('while snapshots fail, with the number of failures', () => {
     const run = taking().fails('takeSnapshot');
     expect(warningsOf(run)).toEqual([
-      'the latest snapshot failed; the cluster goes on without (rule S19): takeSnapshot failed',
+      'the last snapshot failed (the cluster is not affected, rule S19): takeSnapshot failed',
     ]);
     run.elapse('snapshotRetry').fails('takeSnapshot');
     expect(snapshotReport(run.snapshot, clock(0))).toMatchObject({ state: 'failing', failures: 2 });
@@ -100,7 +100,7 @@ describe('an operator is warned', () => {
 
   test('of a failed restore test', () => {
     expect(warningsOf(withProof({ outcome: 'failed', sentence: 'a hash differs.' }))).toEqual([
-      'snapshot s-800 could not be proven: a hash differs.',
+      'snapshot s-800 failed its restore test: a hash differs.',
     ]);
   });
 
@@ -126,13 +126,13 @@ describe('an operator is warned', () => {
     expect(at('2026-11-23T04:00:00Z')).toBe(false);
     expect(at('2026-11-23T04:00:01Z')).toBe(true);
     expect(warningsOf(run, '2026-11-24T04:00:00Z')).toEqual([
-      'the latest proof of a snapshot is 72h old, more than twice the 24h of --snapshot-verify-interval',
+      'the last restore test was 72h ago, more than twice --snapshot-verify-interval (24h)',
     ]);
   });
 
   test('when a restore test cannot be run', () => {
     const run = taking().elapse('proofPause').fails('readProofs');
-    expect(warningsOf(run)).toEqual(['no snapshot could be put to the proof: readProofs failed']);
+    expect(warningsOf(run)).toEqual(['cannot run a restore test: readProofs failed']);
   });
 
   test('when retention refuses to prune', () => {
@@ -140,7 +140,7 @@ describe('an operator is warned', () => {
     const run = taking()
       .done('takeSnapshot', taken)
       .done('thinStore', { ...pruned, refusal });
-    expect(warningsOf(run)).toEqual([`retention removed no snapshot: ${refusal}`]);
+    expect(warningsOf(run)).toEqual([`no snapshots were pruned: ${refusal}`]);
   });
 
   test('of nothing by a node that is no longer the leader', () => {
@@ -182,7 +182,7 @@ test('reports the lag of the change log, and warns while changes are not uploade
   });
   run.fails('storeChanges', 'E2D_STORE_UNREACHABLE');
   expect(snapshotWarnings(report())).toEqual([
-    'changes cannot be uploaded (rule S19): storeChanges failed',
+    'continuous backup cannot upload changes (rule S19): storeChanges failed',
     'the backup is 42s behind (limit 40s): writes after revision 900 cannot be restored from the backup store',
   ]);
   backupHealth.behindMs = 0;

@@ -13,7 +13,8 @@ function warningBeside(...peers: readonly ReturnType<typeof peer>[]): string | n
 
 test('warns when nodes use different backup stores, and names both', () => {
   expect(warningBeside(peer('b', { storeUrl }), peer('c'))).toBe(
-    'the nodes have different snapshot stores: a uses file:///mnt/bakcup, b uses file:///mnt/backup; give all of them the same --snapshot-backup-url',
+    'the nodes use different backup stores: a uses file:///mnt/bakcup, b uses ' +
+      'file:///mnt/backup. Set the same --snapshot-backup-url on all nodes',
   );
 });
 

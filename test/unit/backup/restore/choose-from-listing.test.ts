@@ -36,7 +36,7 @@ test('chooses the newest intact snapshot and reports the skipped ones', async ()
   expect((await chooseFromListing(null, store([]))).choice.id).toBe(newer.id);
   const { choice, passedOver } = await chooseFromListing(null, store([newer.id]));
   expect(choice.id).toBe(older.id);
-  expect(passedOver).toEqual([`Snapshot ${newer.id} is passed over: It is damaged.`]);
+  expect(passedOver).toEqual([`Skipped snapshot ${newer.id}: It is damaged.`]);
   expect(await findUsableSnapshot(store([newer.id]))).toBe(older.id);
   expect(await findUsableSnapshot(store([newer.id, older.id]))).toBeNull();
 });

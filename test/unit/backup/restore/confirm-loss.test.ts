@@ -63,7 +63,7 @@ test.each<[string, Etcd]>([
   ['was adopted, and refuses only us', { hasServed: false, signs: { ...running, serves: true } }],
 ])('S1: no loss is confirmed by an etcd that %s', async (_, etcd) => {
   const { outcome, looks } = await confirm(etcd);
-  expect(outcome).toMatch(/^E2D_RESTORE_REFUSED: .* does not tell whether the cluster has quorum/);
+  expect(outcome).toMatch(/^E2D_RESTORE_REFUSED: .* has not confirmed that quorum is lost/);
   expect(looks).toBe(5);
 });
 

@@ -48,15 +48,15 @@ test.each([
 ])('S2: one whose log now ends at $term/$index is not: it had quorum meanwhile', async (to) => {
   await expect(rebuild({ from: { term: 4, index: 90 }, to: logTo(to) })).rejects.toMatchObject({
     code: 'E2D_DATA_AT_STAKE',
-    message: expect.stringContaining('has written on'),
+    message: expect.stringContaining('the cluster accepted writes after it started'),
   });
 });
 
 test('S1: a rebuild is refused, with the cause, if the log is unreadable by then', async () => {
-  const to = { kind: 'unknown', problem: 'the disk has not answered for 10 s' } as const;
+  const to = { kind: 'unknown', problem: 'the disk has not responded for 10 s' } as const;
   await expect(rebuild({ from: { term: 4, index: 90 }, to })).rejects.toMatchObject({
     code: 'E2D_DISK',
-    message: expect.stringContaining('has not answered'),
+    message: expect.stringContaining('has not responded'),
   });
 });
 

@@ -128,7 +128,7 @@ test('a manual restore’s receipt from an earlier e2d is read and completed', a
 test('an unwritable receipt is not fatal, and a lineage name cannot escape the directory', async () => {
   await writeFile(join(stateDir, 'receipts'), '');
   await manager.begin(installed());
-  expect(problems).toEqual([expect.stringContaining('cannot be written')]);
+  expect(problems).toEqual([expect.stringContaining('Cannot write the restore receipt')]);
   await manager.conclude(record, { clusterId: 'c1', revision: 9 });
   expect(receiptPath('/state', '../../x')).toBe('/state/receipts/.._.._x.json');
 });

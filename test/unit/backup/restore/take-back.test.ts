@@ -28,7 +28,7 @@ test('moves the data from before a restore back into place', async () => {
 
 test('ignores data from an earlier restore, which may belong to another cluster', async () => {
   const dataDir = dataDirWith(restored, 'member.20261201T095930Z.damaged');
-  await expect(takeDataBack(dataDir, now)).rejects.toThrow('is not in');
+  await expect(takeDataBack(dataDir, now)).rejects.toThrow('is no longer in');
   expect(readdirSync(dataDir)).toHaveLength(2);
 });
 

@@ -21,13 +21,13 @@ describe('a newer snapshot is given up', () => {
   };
 
   test('only when another node came to the same one, or there is none', () => {
-    expect(refused([])).toContain('only this node found that the newer s2 cannot be: It is cut');
+    expect(refused([])).toContain('only this node found the newer snapshot s2 unusable: It is cut');
     expect(refused(['s1'])).toBeNull();
     expect(refused(null)).toBeNull();
   });
 
   test('never while a node knows that it was intact: the store may be a partial copy', () => {
-    const isWhole = 'the newer s2 was whole when a node last saw it';
+    const isWhole = 'the newer snapshot s2 was intact when a node last saw it';
     expect(refused(['s1', 's2'])).toContain(isWhole);
     expect(refused(['s1'], insteadOf, 's2')).toContain(isWhole);
     expect(refused(null, insteadOf, 's2')).toContain(isWhole);

@@ -32,7 +32,7 @@ test('every node warns that the latest restore test failed, not only the leader'
   expect(watch.warnings()).toEqual([]);
   watch.begin();
   await expect.poll(() => watch.warnings()).toHaveLength(1);
-  const said = `snapshot ${failed.id} could not be proven: ${failed.proof?.sentence}`;
+  const said = `snapshot ${failed.id} failed its restore test: ${failed.proof?.sentence}`;
   expect(watch.warnings()).toEqual([said]);
 });
 

@@ -76,7 +76,7 @@ test('refuses a file that is longer than what was written', async () => {
     await other.close();
   }
   await expect(writeBody(file, lengthened(), { signal, guard })).rejects.toThrow(
-    `${2 * megabyte} bytes were stored and ${3 * megabyte + 1} read back`,
+    `${2 * megabyte} bytes were written, but ${3 * megabyte + 1} were read back`,
   );
   await end();
 });

@@ -35,7 +35,7 @@ test('a hung share does not block local disk access, and is used again after it 
   const written = keys.map((key) => objects.create(key, textOf(key), anyTime()));
   const silent = {
     code: 'E2D_STORE_UNREACHABLE',
-    message: expect.stringContaining('without an answer for 60 s'),
+    message: expect.stringContaining('has not responded for 60 s'),
   };
   const refused = Promise.all(written.map((one) => expect(one).rejects.toMatchObject(silent)));
   await expect.poll(() => link.mock.calls.length).toBe(2);

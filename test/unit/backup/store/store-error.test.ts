@@ -9,12 +9,12 @@ describe('a backup store error', () => {
     const cause = new Error('connect ECONNREFUSED 127.0.0.1:9000.');
     const error = storeError('unreachable', { ...fault, cause });
     expect(error.message).toBe(
-      'The snapshot store s3://b/p cannot list "a/": it does not answer ' +
-        '(connect ECONNREFUSED 127.0.0.1:9000).',
+      'Backup store s3://b/p: cannot list "a/": no response (connect ECONNREFUSED ' +
+        '127.0.0.1:9000).',
     );
     expect(error).toMatchObject({ code: 'E2D_STORE_UNREACHABLE', exit: 1, cause });
     expect(storeError('full', fault).message).toBe(
-      'The snapshot store s3://b/p cannot list "a/": there is no space left.',
+      'Backup store s3://b/p: cannot list "a/": no space left.',
     );
   });
 

@@ -372,8 +372,8 @@ function sha256(bytes: Uint8Array): string {
 
 describe('S19: a backup store that blocks etcd', () => {
   test.each([
-    ['etcd answers nobody', true, 15_000, 'etcd answers nobody until it is through'],
-    ['it hardly takes anything', false, 601_000, 'it took 0 MiB of it in ten minutes'],
+    ['etcd answers nobody', true, 15_000, 'etcd is unresponsive until the transfer ends'],
+    ['it hardly takes anything', false, 601_000, 'only 0 MiB was written in ten minutes'],
   ])('causes the snapshot to be aborted once %s', async (_, isSilent, afterMs, why) => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     onTestFinished(() => void vi.useRealTimers());

@@ -33,7 +33,7 @@ test('S19: aborts the save and etcd’s stream when the output file blocks etcd'
     saveToFile({ source, path, compression: 'none', signal }),
   ).rejects.toMatchObject({
     code: 'E2D_OUTPUT_FILE',
-    message: expect.stringContaining('etcd answers nobody'),
+    message: expect.stringContaining('etcd is unresponsive'),
   });
   await expect.poll(() => streaming.mock.calls.length).toBeGreaterThan(0);
   await vi.advanceTimersByTimeAsync(15_000);

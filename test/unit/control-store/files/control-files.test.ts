@@ -30,7 +30,7 @@ describe('the cluster spec', () => {
   });
 
   test.each([
-    ['', 'is not JSON'],
+    ['', 'is not valid JSON'],
     ['{"memberCount":3,"quarantine":true}', 'is not what etcd-manager writes'],
     ['{"memberCount":-3}', 'is not what etcd-manager writes'],
   ])('is unreadable if it is damaged or from a later version: %s', async (text, problem) => {

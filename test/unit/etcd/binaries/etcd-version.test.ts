@@ -47,7 +47,7 @@ describe('a pin', () => {
         expect.objectContaining({
           code: 'E2D_ETCD_VERSION',
           exit: 2,
-          message: `"${text}" is not a version of etcd.`,
+          message: `"${text}" is not a valid etcd version.`,
         }),
       );
     },

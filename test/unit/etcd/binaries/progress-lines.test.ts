@@ -39,7 +39,7 @@ describe('without a terminal', () => {
     ]);
     expect(lines).toEqual([
       'Reading the package lists of trixie\n',
-      'Not from the official releases: no answer\n',
+      'Cannot install from the official releases: no answer\n',
       'Installed etcd 3.6.1 in /c/3.6.1\n',
     ]);
   });

@@ -40,7 +40,7 @@ async function check(content: Buffer) {
 }
 
 const zeroed = Buffer.alloc(16);
-const invalid = 'not the database of a member';
+const invalid = 'not a valid etcd database';
 
 test.each([
   ['is empty', Buffer.alloc(0), 'empty'],

@@ -41,10 +41,12 @@ describe('the state directory', () => {
     await chown(stateDir, somebody, somebody);
     await expect(ensureStateDir(stateDir)).rejects.toMatchObject({
       code: 'E2D_STATE_DIR',
-      message: `The state dir ${stateDir} belongs to user 12345, and this e2d runs as 0.`,
+      message: `The state directory ${stateDir} belongs to user 12345, but this e2d runs as user 0.`,
       // An operator who forgot to switch to the node's user must not be advised to change the
       // owner.
-      remedy: expect.stringMatching(/^Run it as the user of the node: "sudo -u '#12345' e2d /),
+      remedy: expect.stringMatching(
+        /^Run e2d through its service, or as the node's user: "sudo -u '#12345' e2d /,
+      ),
     });
     expect(await modeOf(stateDir)).toBe(0o755);
     await expect(refuseForeignDirectory('data', stateDir)).rejects.toThrow('The data dir');
@@ -58,7 +60,7 @@ describe('the state directory', () => {
     await chown(planted, somebody, somebody);
     await expect(ensureStateDir(stateDir)).rejects.toMatchObject({
       code: 'E2D_STATE_DIR',
-      message: `${planted} in the state dir belongs to user 12345.`,
+      message: `${planted} in the state directory belongs to user 12345.`,
     });
   });
 });

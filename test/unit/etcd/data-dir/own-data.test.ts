@@ -183,7 +183,7 @@ test.each<[string, () => void]>([
   make();
   expect((await inspectDataDir(dir)).data).toMatchObject({
     kind: 'unknown',
-    problem: expect.stringContaining('is the disk of it mounted?'),
+    problem: expect.stringContaining('its disk may not be mounted'),
   });
 });
 
@@ -201,12 +201,12 @@ describe('unreadable data', () => {
     ],
     [
       'a database of noise without a log',
-      /neither of its two headers/,
+      /both of its header pages are invalid/,
       () => put(db, Buffer.alloc(40_000, 7)),
     ],
     [
       'a database cut short without a log',
-      /16384 bytes, its header says 40960/,
+      /16384 bytes, but its header requires 40960/,
       () => put(db, database(['key'], 10)),
     ],
   ];

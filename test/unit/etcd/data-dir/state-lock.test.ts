@@ -70,8 +70,10 @@ test('a copied lock is recognized, and the remedy does not stop its holder', asy
   copyFileSync(lockPath, join(copy, 'e2d.lock'));
   await expect(acquireStateLock(copy)).rejects.toMatchObject({
     code: 'E2D_ALREADY_RUNNING',
-    message: `The state dir ${copy} is a copy: its lock names process ${process.pid}, which is the e2d of ${dir}.`,
-    remedy: expect.stringContaining('Leave that e2d alone'),
+    message:
+      `The state directory ${copy} is a copy: its lock file belongs to process ` +
+      `${process.pid}, the e2d that uses ${dir}.`,
+    remedy: expect.stringContaining('Leave that e2d running'),
   });
   await lock.release();
 });

@@ -18,10 +18,12 @@ describe('the start of a WAL', () => {
     ['cut short', Buffer.concat([checksum, metadata]).subarray(0, 40)],
     ['of nothing', Buffer.alloc(0)],
   ])('%s has no owner', (_, head) => {
-    expect(() => ownerIn(head)).toThrow('does not say whose it is');
+    expect(() => ownerIn(head)).toThrow('has no metadata record');
   });
 
   test('with invalid metadata is refused', () => {
-    expect(() => ownerIn(walFrame([0x08, 1, 0x1a, 2, 0x08, 5]))).toThrow('does not name');
+    expect(() => ownerIn(walFrame([0x08, 1, 0x1a, 2, 0x08, 5]))).toThrow(
+      'has no member ID or cluster ID',
+    );
   });
 });

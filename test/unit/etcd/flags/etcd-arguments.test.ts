@@ -190,7 +190,7 @@ describe('TLS', () => {
     'trusted-ca-file=',
   ])('TLS checks cannot be disabled with --%s', (argument) => {
     expect(extraArgumentProblems([`--${argument}`])).toEqual([
-      expect.stringContaining('is set by e2d itself'),
+      expect.stringContaining('is managed by e2d'),
     ]);
   });
 });
@@ -221,7 +221,7 @@ describe('the environment', () => {
 
   test('a variable that would rename the node is refused', () => {
     expect(extraArgumentProblems([], ['ETCD_NAME'])).toEqual([
-      expect.stringContaining('--name is set by e2d itself'),
+      expect.stringContaining('--name is managed by e2d'),
     ]);
   });
 });

@@ -33,8 +33,9 @@ test('a node lists its overridden options without the values of its extra argume
   };
   const flags = { 'max-txn-ops': '9', 'quota-backend-bytes': '10', 'snapshot-count': '7' };
   expect(overriddenOptionWarnings(node, { flags, version: '3.6.14' })).toEqual([
-    '--max-txn-ops in --etcd-extra-args is not heeded, and can be left out: the cluster has max-txn-ops=9, by an order.',
-    '--etcd-version 3.5 is not heeded, and can be left out: the cluster has etcd 3.6.14, by an order.',
+    '--max-txn-ops in --etcd-extra-args is ignored and can be removed: the cluster spec ' +
+      'sets max-txn-ops=9.',
+    '--etcd-version 3.5 is ignored and can be removed: the cluster spec sets etcd 3.6.14.',
   ]);
   expect(overriddenOptionWarnings(node, { flags: {}, version: '3.5.30' })).toEqual([]);
   expect(

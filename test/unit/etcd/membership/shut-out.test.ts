@@ -8,12 +8,12 @@ import { scriptedEndpoint } from '../scripted-endpoint.ts';
 test.each<[string, EtcdEndpoint['usersMark'], string, string | null]>([
   ['etcd demands nobody', async () => '1', 'corrupt', null],
   ['etcd before 3.5 does not tell', async () => null, 'corrupt', null],
-  ['etcd demands users', async () => '5 on', 'corrupt', 'answers its users only'],
+  ['etcd demands users', async () => '5 on', 'corrupt', 'requires authentication'],
   [
     'etcd tells root alone that it does',
     () => Promise.reject(new EtcdFault('permission', 'permission denied')),
     'corrupt',
-    'answers its users only',
+    'requires authentication',
   ],
   ['the database is full', async () => '1', 'nospace', 'the database is full'],
 ])('S2: checks whether clients can be locked out for a copy: %s', async (...given) => {

@@ -66,20 +66,20 @@ test('every kind but those that need no log has real logs', () => {
 
 describe('the exit message', () => {
   test.each([
-    ['port-taken', 'client', /cannot listen on 127\.[\d.]+:2379: another program/],
-    ['port-taken', 'peer', /cannot listen on 127\.[\d.]+:2380: another program/],
+    ['port-taken', 'client', /cannot listen on 127\.[\d.]+:2379: another process/],
+    ['port-taken', 'peer', /cannot listen on 127\.[\d.]+:2380: another process/],
     ['bad-flags', 'unknown', /flag -no-such-flag/],
     ['bad-flags', 'int', /"many" for --snapshot-count/],
     ['bad-flags', 'value', /invalid duration "soon"/],
     ['bad-flags', 'tls', /cannot read \/nonexistent\/c\.pem/],
-    ['bad-flags', 'noip', /203\.0\.113\.9:2380: this machine has no such address/],
+    ['bad-flags', 'noip', /203\.0\.113\.9:2380: the address does not belong to this machine/],
     ['newer-data', 'from-3.6', /written by etcd 3\.6 and cannot be used by etcd 3\.5\.30/],
-    ['corrupt-data', 'corrupt-db-garbage', /database of this member/],
-    ['corrupt-data', 'corrupt-db-emptied', /database of this member/],
-    ['corrupt-data', 'corrupt-wal-middle', /log of this member/],
-    ['corrupt-data', 'differs-from-two', /differs from that of its peers/],
-    ['disputed-data', 'differs-from-one', /nobody knows yet which is damaged/],
-    ['corrupt-data', 'existing-with-lost-log', /its disk no longer has/],
+    ['corrupt-data', 'corrupt-db-garbage', /This member's database/],
+    ['corrupt-data', 'corrupt-db-emptied', /This member's database/],
+    ['corrupt-data', 'corrupt-wal-middle', /This member's WAL/],
+    ['corrupt-data', 'differs-from-two', /differs from its peers' data/],
+    ['disputed-data', 'differs-from-one', /not yet known which is corrupt/],
+    ['corrupt-data', 'existing-with-lost-log', /disk is missing Raft entries/],
   ])('of %s (%s) names what is wrong', (kind, start, expected) => {
     expect(classifyExit({ code: 1, signal: null }, fixture(kind, start)).sentence).toMatch(
       expected,
@@ -155,7 +155,10 @@ test('an etcd that e2d killed for hanging is reported as such', () => {
   const hang = 'it answered nothing';
   for (const signal of ['SIGKILL', 'SIGTERM', null]) {
     const { kind, sentence } = classifyExit({ code: null, signal, hang }, '');
-    expect([kind, sentence]).toEqual(['killed', `e2d ended etcd, which hung: ${hang}.`]);
+    expect([kind, sentence]).toEqual([
+      'killed',
+      `e2d killed etcd because it was unresponsive: ${hang}.`,
+    ]);
   }
 });
 

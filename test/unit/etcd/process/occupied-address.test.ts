@@ -28,7 +28,7 @@ test.each([
 ])('S22: an address is occupied by a listener on %s', (_, host, url) =>
   whileTaken(host, async (port) => {
     const told = await occupiedAddress([`${url}:1`, `${url}:${port}`]);
-    expect(told).toContain(`${url.slice('http://'.length)}:${port} is taken by process`);
+    expect(told).toContain(`${url.slice('http://'.length)}:${port} is in use by process`);
     expect(told).toContain(`process ${process.pid} (`);
   }),
 );
@@ -45,7 +45,7 @@ test.skipIf(process.getuid?.() !== 0)(
     const url = `http://127.0.0.1:${String(port).trim()}`;
     process.seteuid?.(65_534);
     const told = await occupiedAddress([url]).finally(() => process.seteuid?.(0));
-    expect(told).toContain('is taken by another program (as root, "ss -ltnp" names it)');
+    expect(told).toContain('is in use by another process (run "ss -ltnp" as root to identify it)');
   },
 );
 

@@ -14,7 +14,7 @@ describe('compounds', () => {
     const packet = encodePacket([nack, nack, nack]);
     expect(decodePacket(packet.subarray(0, -1))).toEqual({
       messages: [nack, nack],
-      problems: [{ code: 'truncated', detail: 'a compound lacks 1 of its 3 parts' }],
+      problems: [{ code: 'truncated', detail: 'a compound message is missing 1 of its 3 parts' }],
     });
     expect(decodePacket(packet.subarray(0, 5))).toMatchObject({
       messages: [],
@@ -27,7 +27,7 @@ describe('compounds', () => {
     const packet = encodePacketParts([nackBytes, Uint8Array.of(99), nackBytes]);
     expect(decodePacket(packet)).toEqual({
       messages: [nack, nack],
-      problems: [{ code: 'unknown-type', detail: 'message type 99 is not one of a packet' }],
+      problems: [{ code: 'unknown-type', detail: 'message type 99 is not valid in a packet' }],
     });
   });
 

@@ -236,7 +236,7 @@ describe('encryption', () => {
     const decoder = new StreamDecoder({ role: 'acceptor', label, keyring });
     expect(decoder.push(bytes)).toEqual({
       kind: 'problem',
-      problem: { code: 'unknown-type', detail: 'message type 3 is not one of a stream' },
+      problem: { code: 'unknown-type', detail: 'message type 3 is not valid in a stream' },
     });
     const aad = Buffer.concat([
       bytes.subarray(labelHeader, labelHeader + 5),

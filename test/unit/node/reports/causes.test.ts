@@ -127,7 +127,7 @@ describe('rejected credentials', () => {
     const text = renderStatus(reportOf(run));
     expect(text).toContain('e2d lacks valid credentials');
     expect(text).toContain('etcdctl --user root auth disable');
-    expect(text).not.toMatch(/unhealthy|get etcd to serve/);
+    expect(text).not.toMatch(/unhealthy|bring etcd into service/);
   });
 
   test('do not change the exit code if etcd answers status requests without authentication', () => {

@@ -36,12 +36,12 @@ test('one hung etcd is not logged as quorum loss while the other nodes have quor
     {
       level: 'warn',
       news: 'etcd.silent',
-      sentence: 'etcd on a does not answer; the cluster has quorum, as b and c say',
+      sentence: 'etcd on a is unresponsive. The cluster still has quorum, according to b and c',
     },
   ]);
   expect(tell(run.send(silence))).toEqual([]);
   expect(tell(run.send(probed()))).toEqual([
-    { level: 'warn', news: 'etcd.back', sentence: 'etcd on a serves again, after 30s' },
+    { level: 'warn', news: 'etcd.back', sentence: 'etcd on a is serving again after 30s' },
   ]);
 });
 
@@ -65,8 +65,10 @@ test('says that a new node can replace a dead one only while the cluster has quo
     );
     return tell(run.send({ type: 'gossip.changed', atMs: 0, peers }))[0]?.sentence;
   };
-  expect(toldWith('b')).toMatch(/^b at .*, a new node may take its place$/);
-  expect(toldWith('b', 'c')).toMatch(/^c at .* or the network to it is down$/);
+  expect(toldWith('b')).toMatch(
+    /^b at .*\. A new node can replace it once it has been down for .* \(--health-check-timeout\)$/,
+  );
+  expect(toldWith('b', 'c')).toMatch(/^c at .* or the network is down$/);
 });
 
 test('logs permanent quorum loss once, as a separate error with the recovery command', () => {
@@ -85,7 +87,9 @@ test('logs permanent quorum loss once, as a separate error with the recovery com
       news: 'quorum.lost',
       rule: 'S10',
       whatHelps: 'e2d recover',
-      sentence: expect.stringMatching(/b and c came back without data, so that nothing brings it/),
+      sentence: expect.stringMatching(
+        /will not return automatically, because b and c came back without data/,
+      ),
     },
   ]);
 });
@@ -123,13 +127,13 @@ test('an e2d that starts without quorum logs who is present, and its own wait ti
   expect([...tell(run), ...tell(run)]).toMatchObject([
     {
       news: 'quorum.lost',
-      sentence: expect.stringMatching(/does not serve: .*; b is here with data; c is away$/),
+      sentence: expect.stringMatching(/is not serving, .*; b is up with data; c is unreachable$/),
     },
   ]);
   expect(tell(run.send(probed()))).toMatchObject([
     {
       news: 'quorum.back',
-      sentence: 'a has quorum, for which its e2d waited 20s since it was started',
+      sentence: 'a has quorum. e2d waited 20s for it after starting',
     },
   ]);
 });
@@ -142,7 +146,11 @@ test('logs total data loss as an error immediately, and not again on approval', 
   expect(run.state).toContain('awaitingOperator');
   const tell = teller();
   expect(tell(run)).toMatchObject([
-    { level: 'error', news: 'cluster.lost', sentence: expect.stringContaining('a person is to') },
+    {
+      level: 'error',
+      news: 'cluster.lost',
+      sentence: expect.stringContaining('An operator must choose what to restore'),
+    },
   ]);
   const order = { kind: 'approve', snapshotId: null, lineage: null } as const;
   expect(tell(run.send({ type: 'operator.restore.requested', order }))).toEqual([]);
@@ -164,7 +172,7 @@ test('logs once when the backup store becomes unreadable, and once when it recov
   const back = {
     level: 'warn',
     news: 'store.back',
-    sentence: 'the snapshot store can be read again',
+    sentence: 'the backup store is readable again',
   };
   expect(tell(run.send({ type: 'store.read', atMs: 0, reading }))).toContainEqual(back);
   expect(tell(run.send({ type: 'store.read', atMs: 0, reading }))).toEqual([]);
@@ -175,11 +183,15 @@ test('logs a data mismatch once, and again when the member is identified', () =>
   const tell = teller();
   const [told] = tell(run.send(probed({ alarms: ['corrupt'] })));
   expect(told).toMatchObject({ level: 'warn', news: 'database.corrupt' });
-  expect(told?.sentence).toMatch(/data of one member differs.*"e2d etcd check" compares them/);
+  expect(told?.sentence).toMatch(
+    /data of one member differs.*"e2d etcd check" to find that member/,
+  );
   expect(tell(run.send(probed({ alarms: ['corrupt', 'corrupt'] })))).toEqual([]);
   const dataVerdict = { kind: 'differing', names: ['c'] } as const;
   const [named] = tell(run.send(probed({ alarms: ['corrupt'], dataVerdict })));
-  expect(named?.sentence).toMatch(/^the data of c differs .*"e2d node replace c" ends the alarm/);
+  expect(named?.sentence).toMatch(
+    /^the data of c differs .*"e2d node replace c" to clear the alarm/,
+  );
   expect(tell(run.send(probed({ alarms: ['corrupt'], dataVerdict })))).toEqual([]);
 });
 
@@ -197,7 +209,7 @@ describe('a full database', () => {
     expect([...tell(run.send(probed())), ...tell(run.send(probed()))]).toContainEqual({
       level: 'warn',
       news: 'database.back',
-      sentence: 'etcd takes writes again, after 50s with a full database',
+      sentence: 'etcd accepts writes again. The database was full for 50s',
     });
     expect(tell(run.send(probed()))).toEqual([]);
   });
@@ -209,7 +221,7 @@ describe('a full database', () => {
     expect([...tell(run.send(probed())), ...tell(run.send(probed()))]).toMatchObject([
       {
         news: 'database.back',
-        sentence: expect.stringMatching(/was full when this e2d was started/),
+        sentence: expect.stringMatching(/was already full when e2d started/),
       },
     ]);
   });
@@ -224,7 +236,8 @@ describe('a full database', () => {
         news: 'database.freed',
         rule: 'S14',
         sentence:
-          'room was made in the database: its history was forgotten but for the latest 1000 revisions, and a watcher that lags further behind has to list anew',
+          'freed space in the database: the history was compacted except for the latest ' +
+          '1000 revisions. Watchers that are further behind must list again',
       },
     ]);
   });
@@ -239,7 +252,7 @@ describe('a full database', () => {
         level: 'error',
         news: 'database.freed',
         sentence: expect.stringMatching(
-          /; but 16\.2 MiB of live data .* of 19\.1 MiB.*: delete keys/,
+          /live data uses 16\.2 MiB of the 19\.1 MiB quota.*\. Delete keys/,
         ),
       },
     ]);
@@ -253,9 +266,7 @@ describe('a full database', () => {
     expect(tell(run.done('freeSpace', outcome))).toMatchObject([
       {
         ...refused,
-        sentence: expect.stringMatching(
-          /18\.1 MiB of live data fill its quota of 19\.1 MiB\. Delete/,
-        ),
+        sentence: expect.stringMatching(/18\.1 MiB of the 19\.1 MiB quota is live data\. Delete/),
       },
     ]);
     run.elapse('spaceRetry');
@@ -275,9 +286,13 @@ test('a restored cluster logs the last revision that was restored', () => {
     return clusterEventReporter()(step as never).map(({ sentence }) => sentence);
   };
   expect(told(12)).toEqual([
-    expect.stringContaining('(revision 12, taken at 2026-11-21T10:00:00Z): what was written later'),
+    expect.stringContaining(
+      '(revision 12, taken at 2026-11-21T10:00:00Z). Later writes are not restored',
+    ),
   ]);
   expect(told(40)).toEqual([
-    expect.stringContaining(' and the changes after it, up to revision 40: what was written later'),
+    expect.stringContaining(
+      ' and the changes after it, up to revision 40. Later writes are not restored',
+    ),
   ]);
 });

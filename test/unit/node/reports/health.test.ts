@@ -51,11 +51,11 @@ test('names the members that differ', () => {
   expect(differencesOf([view, { ...b, leader: 'b', hash: 6 }, silent])).toEqual([
     'c does not answer',
     'the members follow different leaders (a: a; b: b)',
-    'the members have different keys at the same revision (a: 5; b: 6)',
-    'no majority of the members has the same keys, so that nobody can tell which are right',
+    'the members have different data at the same revision (a: 5; b: 6)',
+    'no majority of members has the same data, so e2d cannot tell which data is correct',
   ]);
   const unread = [view, { ...b, hash: null }];
   expect(differencesOf(unread)).toEqual([
-    'the keys of b could not be read from here, and were not compared',
+    'the data of b could not be read from this node, and was not compared',
   ]);
 });

@@ -15,55 +15,52 @@ const answer = {
 const nameless = member('', { id: 'mx', learner: true });
 
 test.each([
-  [{ type: 'xstate.init' }, 'the node begins its life'],
-  [{ type: 'timer.planRetry' }, 'planRetry has run out'],
+  [{ type: 'xstate.init' }, 'node started'],
+  [{ type: 'timer.planRetry' }, 'timer planRetry expired'],
   [done('prepare', { identity: {} }), 'prepare came back'],
   [done('promote', { kind: 'done', memberId: 'ma' }), 'promote came back: done'],
-  [
-    done('promote', { kind: 'busy', holder: 'b' }),
-    'promote came back: busy, the lock of b still stands',
-  ],
+  [done('promote', { kind: 'busy', holder: 'b' }), 'promote came back: busy, b holds the lock'],
   [done('promote', { kind: 'failed', fault }), 'promote came back: nobody is there'],
   [
     done('remove', { kind: 'refused', refusal: { rule: 'S14', sentence: 'three went already' } }),
     'remove came back: refused by S14 (three went already)',
   ],
   [{ type: 'xstate.error.actor.prepare', error: fault }, 'prepare failed: nobody is there'],
-  [{ type: 'xstate.error.actor.prepare', error: 7 }, 'prepare failed: for an unknown reason'],
-  [{ type: 'gossip.changed', peers: [] }, 'gossip shows no other node'],
+  [{ type: 'xstate.error.actor.prepare', error: 7 }, 'prepare failed: unknown cause'],
+  [{ type: 'gossip.changed', peers: [] }, 'gossip shows no peers'],
   [
     { type: 'gossip.changed', peers: [peer('b'), peer('c', { liveness: 'left' })] },
     'gossip shows b surveying, c left',
   ],
-  [{ type: 'cluster.surveyed', answer: { kind: 'silent' } }, 'no etcd of another node answers'],
+  [{ type: 'cluster.surveyed', answer: { kind: 'silent' } }, "no peer's etcd responds"],
   [
     { type: 'cluster.surveyed', answer: { kind: 'silent', candidate: 'c1' } },
-    'cluster c1 answers, and another one that may be ours does not',
+    "cluster c1 responds, but another cluster that may be this node's does not",
   ],
-  [{ type: 'cluster.surveyed', answer }, 'cluster c1 answers: 1 of 2 members'],
-  [probed(), 'etcd serves, and quorum is held'],
+  [{ type: 'cluster.surveyed', answer }, 'cluster c1 responds: 1 of 2 members'],
+  [probed(), 'etcd is serving and has quorum'],
   [
     probed({ linearizable: fault, alarms: ['NOSPACE'] }),
-    'etcd serves, but reads through quorum fail (unavailable); alarms: NOSPACE',
+    'etcd is serving, but linearizable reads fail (unavailable); alarms: NOSPACE',
   ],
   [
     probed({ status: status('a', { learner: true }), linearizable: fault }),
-    'etcd serves as a learner, but reads through quorum fail (unavailable)',
+    'etcd is serving as a learner, but linearizable reads fail (unavailable)',
   ],
-  [probed({ serializable: fault }), 'etcd serves no reads (unavailable)'],
-  [probed({ ...healthyProbe, status: fault }), 'etcd does not answer (unavailable)'],
+  [probed({ serializable: fault }), 'etcd is not serving reads (unavailable)'],
+  [probed({ ...healthyProbe, status: fault }), 'etcd is unresponsive (unavailable)'],
   [
     observed(0, { members: [member('a'), nameless], statuses: statuses('a') }),
-    '1 of 2 members answer, not mx; a leads; learning: mx',
+    '1 of 2 members respond, not mx; a leads; learners: mx',
   ],
   [
     observed(0, { members: [member('a')], statuses: {} }),
-    '0 of 1 members answer, not a; nobody leads',
+    '0 of 1 members respond, not a; no leader',
   ],
   [{ type: 'etcd.exited', reason: { kind: 'killed', sentence: 'it was killed' } }, 'it was killed'],
-  [{ type: 'loop.delayed', delayMs: 900 }, 'this process stood still for 900 ms'],
-  [{ type: 'operator.stop.requested' }, 'an operator asks for an orderly end'],
-  [{ type: 'operator.hurry.requested' }, 'an operator asks for an end at once'],
+  [{ type: 'loop.delayed', delayMs: 900 }, 'the event loop stalled for 900 ms'],
+  [{ type: 'operator.stop.requested' }, 'graceful shutdown requested'],
+  [{ type: 'operator.hurry.requested' }, 'immediate shutdown requested'],
   [{ type: 'of.a.later.chart' }, 'of.a.later.chart'],
 ])('%j', (event, summary) => {
   expect(summaryOf(event)).toBe(summary);

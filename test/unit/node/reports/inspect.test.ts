@@ -87,7 +87,7 @@ describe('the report', () => {
   test('says what an operator must do', () => {
     expect(needsOperatorRun().report()).toMatchObject({
       decision: { kind: 'ask', rule: 'S8' },
-      waitingFor: { rule: 'S8', command: expect.stringContaining('Bring the data back') },
+      waitingFor: { rule: 'S8', command: expect.stringContaining('Put the data back') },
     });
   });
 
@@ -112,7 +112,7 @@ describe('the report', () => {
         kind: 'effect',
         chart: 'node',
         sinceMs: 50,
-        reason: { rule: 'S18', sentence: expect.stringContaining('by looking') },
+        reason: { rule: 'S18', sentence: expect.stringContaining('checks the actual state') },
       },
     ]);
     run.done('prepare', prepared());
@@ -202,7 +202,7 @@ describe('the recent steps', () => {
       id: 'launchEtcd',
       reason: { rule: 'S9', sentence: expect.any(String) },
     });
-    expect(recent[10]?.summary).toBe('2 of 3 members answer, not c; a leads');
+    expect(recent[10]?.summary).toBe('2 of 3 members respond, not c; a leads');
     expect(recent[9]?.summary).toBe('gossip shows b running, c failed');
   });
 

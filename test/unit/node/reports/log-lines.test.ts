@@ -24,8 +24,8 @@ function logged() {
 }
 
 test.each([
-  ['b', 'The member list stays for now: b changes something.'],
-  ['a', 'The lock of an earlier attempt of this node still stands, and runs out by itself.'],
+  ['b', 'Membership change postponed: b is making another change.'],
+  ['a', 'This node still holds the lock from an earlier attempt. It expires automatically.'],
 ])('logs a change that has to wait for the lock held by %s', (holder, sentence) => {
   const lines: string[] = [];
   const info = (_: object, text: string) => void lines.push(text);
@@ -44,7 +44,7 @@ test('a postponed attempt to free database space is not logged as a membership c
   const refusal = { rule: 'S14', sentence: 'member mb is not healthy' } as const;
   note(run.done('freeSpace', { kind: 'refused', refusal }));
   expect(lines.at(-1)).toBe(
-    'info No room could be made in the database yet: it is tried again (member mb is not healthy).',
+    'info Cannot free space in the database yet (member mb is not healthy). Will retry.',
   );
 });
 
@@ -53,7 +53,7 @@ test('a change blocked by the hourly cap is logged as a warning only once', () =
   const refusal = { rule: 'S14', sentence: '3 members were removed in the last hour' } as const;
   const event = { type: 'xstate.done.actor.remove', output: { kind: 'refused', refusal } };
   for (const _ of [1, 2]) note({ snapshot: settledVoter().snapshot, events: [event] });
-  const said = 'The member list stays: 3 members were removed in the last hour.';
+  const said = 'Membership change refused: 3 members were removed in the last hour.';
   expect(lines.filter((line) => line.endsWith(said))).toEqual([`warn ${said}`, `info ${said}`]);
 });
 
@@ -100,12 +100,12 @@ test('a requested removal is logged as intended, both on that member and on the 
   const reason = { kind: 'removed-from-cluster', sentence: 'it was removed' } as const;
   const size = { requiredSize: 4, wantedSize: 3 };
   note(settledVoter(settings(), size).send({ type: 'etcd.exited', atMs: 0, reason }));
-  expect(lines).toContain('info This member left the cluster, as it was told to.');
+  expect(lines).toContain('info This member left the cluster as requested.');
   const members = ['a', 'b', 'n3'].map((name) => member(name));
   const beside = settledVoter(settings(), { leaving: [{ id: 'mn3', name: 'n3' }] });
   note(beside.send(observed(0, { members, statuses: statuses('a', 'b') })));
   note(beside.send(observed(1, { members: members.slice(0, 2), statuses: statuses('a', 'b') })));
-  expect(lines).toContain('warn n3 (member mn3) left the cluster by an operator’s order.');
+  expect(lines).toContain("warn n3 (member mn3) left the cluster at an operator's request.");
 });
 
 test('a node that waits for an operator logs the remedy', () => {
@@ -135,7 +135,7 @@ test('an etcd that rejects its flags is logged as down, with the remedy', () => 
   logSteps(log as never)({ event, snapshot, effects: [], seq: 1, atMs: 0 });
   expect(told).toContainEqual([
     { kind: 'bad-flags', whatHelps: 'Correct --etcd-extra-args, and restart e2d.' },
-    'This etcd has no flag -x. etcd is down until that is mended.',
+    'This etcd has no flag -x. etcd stays down until this is fixed.',
   ]);
 });
 
@@ -165,10 +165,10 @@ test('logs where etcd serves, which member leads and which members join', () => 
   note(run.send(seen(4, member('a'))));
   note(run.send(seen(5, member('a'), member('n4'))));
   expect(lines.filter((line) => /serves|leads|joined/.test(line))).toEqual([
-    expect.stringMatching(/^info etcd \S+ serves clients at http:\/\/a:2379\.$/),
+    expect.stringMatching(/^info etcd \S+ is serving clients at http:\/\/a:2379\.$/),
     'info a leads.',
-    'info n4 at http://n4:2380 joined, and catches up as a learner.',
-    'info n4 at http://n4:2380 joined, and votes.',
+    'info n4 at http://n4:2380 joined as a learner, and is catching up.',
+    'info n4 at http://n4:2380 joined as a voter.',
   ]);
 });
 
@@ -184,7 +184,7 @@ test('S14: logs that etcd is restarted without the restart lock when there is no
   note(run, [{ kind: 'start', id: 'endBeforeRestart', src: 'stopEtcd', input }]);
   expect(lines).toContainEqual(
     expect.stringMatching(
-      /^info etcd is restarted: etcd has no quorum, .* nobody can grant a turn/,
+      /^info Restarting etcd: etcd has no quorum .* restarts without the restart lock/,
     ),
   );
 });

@@ -36,8 +36,8 @@ test('logs a hung etcd on another node after a delay, and again when it recovers
   const hung = { ...whole, answering: ['c'] };
   expect(told(whole, hung, whole)).toEqual([]);
   expect(told(whole, hung, hung, hung, whole)).toEqual([
-    expect.stringMatching(/^the etcd of b does not answer; its e2d does/),
-    'the etcd of b answers again',
+    expect.stringMatching(/^etcd on b is unresponsive\. Its e2d is running/),
+    'etcd on b is responding again',
   ]);
 });
 
@@ -45,18 +45,16 @@ test('logs once that an etcd needs an operator to start it', () => {
   const hung = { ...whole, answering: ['c'] };
   const stuck = { ...hung, stuck: ['b'] };
   expect(told(whole, stuck, stuck, hung, stuck, hung, whole)).toEqual([
-    expect.stringMatching(/^the etcd of b does not answer, and a person is needed there/),
-    'the etcd of b answers again',
+    expect.stringMatching(/^etcd on b is unresponsive, and needs an operator/),
+    'etcd on b is responding again',
   ]);
 });
 
 test('logs a running etcd whose e2d is missing', () => {
   const alone = { ...whole, heard: ['b'] };
   expect(told(whole, alone, alone, whole)).toEqual([
-    expect.stringMatching(
-      /^the etcd of c serves, but no e2d is heard beside it.*start e2d there, or/,
-    ),
-    'an e2d is heard again beside the etcd of c',
+    expect.stringMatching(/^etcd on c is serving, but its e2d is unreachable.*Start e2d there, or/),
+    'e2d on c is reachable again',
   ]);
 });
 

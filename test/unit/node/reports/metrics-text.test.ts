@@ -24,7 +24,7 @@ const withSnapshots = (over: Partial<SnapshotReport>) =>
 describe('the metrics', () => {
   test('of an e2d that does not answer', () => {
     expect(metricsText(null)).toBe(
-      '# HELP e2d_up Whether the e2d on this machine answers.\n# TYPE e2d_up gauge\ne2d_up 0\n',
+      '# HELP e2d_up Whether e2d on this machine responds.\n# TYPE e2d_up gauge\ne2d_up 0\n',
     );
   });
 

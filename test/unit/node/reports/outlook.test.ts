@@ -49,39 +49,39 @@ describe('the next action in the status', () => {
 
   test('is to check the members if they have not been checked yet', () => {
     const { next } = statusReport(settledVoter().snapshot, inputs);
-    expect(next).toMatch(/^look at the members of the cluster, which is not done yet/);
+    expect(next).toMatch(/^check the cluster's members for the first time/);
   });
 
   test.each<readonly [string, Scene, RegExp]>([
     [
       'a node that waits for a person',
       { peers: [peer('b', serving), peer('c', { ...serving, needsOperator: true })] },
-      /a person is needed at c: "e2d status" there says what for/,
+      /an operator is needed on c\. Run "e2d status" there for details/,
     ],
     [
       'a member whose e2d is missing',
       { peers: [peer('b', serving)] },
-      /nothing by itself: start e2d beside c, or give it the gossip key of this node$/,
+      /an operator must start e2d on c, or give it this node's gossip key$/,
     ],
     [
       'a member that does not answer, by its address where it has no name',
       { members: [member('a'), member('b'), member('c', { name: '' })], answering: ['a', 'b'] },
-      /wait for http:\/\/c:2380 to answer: the e2d on that machine sees to its etcd/,
+      /wait for etcd on http:\/\/c:2380 to respond\. e2d is running there and handling this/,
     ],
     [
       'a member that is gone',
       { answering: ['a', 'b'], peers: [peer('b', { ...serving, unreachable: ['mc'] })] },
-      /wait for c: start it, or e2d on a new machine, which takes its place in 1m \(rule S11\)/,
+      /wait for c\. Start it, or start e2d on a new machine, which can replace it in 1m \(rule S11\)/,
     ],
     [
       'a new member',
       { members: [member('a'), member('b'), member('c', { learner: true })] },
-      /wait for c, which is new and gets its vote once it has caught up: it has 2m left/,
+      /wait for the learner c to catch up, then promote it\. It has 2m left/,
     ],
     [
       'an empty seat',
       { members: [member('a'), member('b')], peers: [peer('b', serving)] },
-      /the cluster has 2 of its 3 members; start e2d on another machine/,
+      /the cluster has 2 of its 3 members\. Start e2d on another machine/,
     ],
     [
       'an empty seat, and a node that can take it',
@@ -91,12 +91,12 @@ describe('the next action in the status', () => {
     [
       'snapshots that fail elsewhere',
       { peers: [peer('b', serving), peer('c', { ...serving, snapshotsFail: true })] },
-      /^nothing by itself, but look at this: the snapshots that c takes fail: "e2d status" there says why$/,
+      /^an operator should check the warning: snapshots on c are failing\. Run "e2d status" there for the cause$/,
     ],
     [
       'certificates that run out elsewhere',
       { peers: [peer('b', serving), peer('c', { ...serving, certificatesEnd: true })] },
-      /^nothing by itself, but look at this: the certificates of c run out: "e2d status" there/,
+      /^an operator should check the warning: certificates on c are expiring\. Run "e2d status" there/,
     ],
   ])('names %s', (_, scene, expected) => {
     expect(statusReport(voter(scene).snapshot, inputs).next).toMatch(expected);
@@ -114,7 +114,8 @@ describe('the next action in the status', () => {
     };
     const sentAway = peer('c', { data: 'readable', memberMarks: [markOf('mc', '')] });
     expect(nextBeside(sentAway)).toBe(
-      'nothing by itself: the cluster has 2 of its 3 members, and c was told to leave; start e2d on another machine, or run "e2d node return c"',
+      'the cluster has 2 of its 3 members, and c was removed by request. Start e2d on ' +
+        'another machine, or run "e2d node return c"',
     );
     expect(nextBeside(sentAway, peer('d'))).toMatch(/^wait for d to join/);
     expect(nextBeside(peer('c'))).toMatch(/^wait for c to join/);
@@ -127,7 +128,7 @@ describe('the next action in the status', () => {
       run.send(observed(atMs, { members, statuses: statuses('a', 'b') }));
     }
     expect(statusReport(run.snapshot, inputs).next).toMatch(
-      /^nothing by itself: c is gone, and stays a member until .*\. Start c again, or start e2d on a new/,
+      /^no automatic action: c is down, but stays a member until .*\. Start c again, or start e2d on a new/,
     );
   });
 
@@ -139,19 +140,19 @@ describe('the next action in the status', () => {
     });
     expect(run.state).toContain('restoringFromSnapshot.securing');
     expect(statusReport(run.snapshot, inputs).next).toBe(
-      'go on with the restore: A snapshot of the cluster as it is now is taken',
+      'continue the restore: Taking a snapshot of the current data',
     );
   });
 
   test('during a shutdown is to stop etcd, or only e2d (S16)', () => {
     const stop = { type: 'operator.stop.requested' } as const;
-    expect(statusReport(voter().send(stop).snapshot, inputs).next).toMatch(/^end etcd, and then/);
+    expect(statusReport(voter().send(stop).snapshot, inputs).next).toMatch(/^stop etcd and then/);
     const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
     const last = settledVoter(settings('a', { snapshots })).send(stop);
-    expect(statusReport(last.snapshot, inputs).next).toMatch(/^take a last snapshot, and then end/);
+    expect(statusReport(last.snapshot, inputs).next).toMatch(/^take a final snapshot, then stop/);
     const keeping = settledVoter(settings('a', { keepEtcdOnExit: true })).send(stop);
     expect(statusReport(keeping.snapshot, inputs).next).toMatch(
-      /^end e2d, .* goes on \(rule S16\)$/,
+      /^stop e2d .* leave etcd running \(rule S16\)$/,
     );
   });
 
@@ -160,7 +161,7 @@ describe('the next action in the status', () => {
       'a warning from anywhere',
       ['/pki/peer.crt runs out in 6 days', 'the clock is off'],
       (run) => run,
-      /^nothing by itself, but look at this: \/pki\/peer.crt runs out in 6 days$/,
+      /^an operator should check the warning: \/pki\/peer.crt runs out in 6 days$/,
     ],
     [
       'certificates that are not as they should be',
@@ -169,13 +170,13 @@ describe('the next action in the status', () => {
         run
           .send({ type: 'certificates.read', atMs: 0, reading: renewal })
           .fails('renewCertificates'),
-      /^nothing by itself, but look at this: the certificates are not as they should be: /,
+      /^an operator should check the warning: cannot update the certificates: /,
     ],
     [
       'data that differs, before all else',
       ['/pki/peer.crt runs out in 6 days'],
       (run) => run.send(probed({ alarms: ['corrupt'] })),
-      /^nothing by itself, but look at this: the data of one member differs from that of the others/,
+      /^an operator should check the warning: the data of one member differs from the others/,
     ],
   ])('is the most serious warning: %s', (_, warnings, happen, expected) => {
     const { snapshot } = happen(voter());
@@ -187,9 +188,7 @@ describe('the next action in the status', () => {
     const run = voter().send(probed({ status: status('a', { dbSizeBytes: 19_100_000 }) }));
     const { next, warnings } = statusReport(run.snapshot, { ...inputs, room });
     expect(next).not.toBe(well);
-    expect(warnings).toEqual([
-      expect.stringContaining('takes up 18.2 MiB of its quota of 19.1 MiB'),
-    ]);
+    expect(warnings).toEqual([expect.stringContaining('uses 18.2 MiB of its 19.1 MiB quota')]);
   });
 
   test('warns when another member’s database is almost full', () => {
@@ -200,7 +199,7 @@ describe('the next action in the status', () => {
       observed(1, { members, statuses: { ...statuses('a', 'c'), ...sizes } }),
     );
     expect(statusReport(run.snapshot, { ...inputs, room }).next).toMatch(
-      /^nothing by itself, but look at this: the database of b takes up 18\.2 MiB of its quota/,
+      /^an operator should check the warning: the database of b uses 18\.2 MiB of its 19\.1 MiB quota/,
     );
   });
 
@@ -208,7 +207,9 @@ describe('the next action in the status', () => {
     const room = { sizeBytes: 17e6, inUseBytes: 17e6, quotaBytes: 20e6 };
     const run = voter();
     expect(statusReport(run.snapshot, { ...inputs, room }).warnings).toEqual([
-      expect.stringMatching(/^16\.2 MiB of .* of 19\.1 MiB are in use, .*: delete keys/),
+      expect.stringMatching(
+        /^live data uses 16\.2 MiB of the 19\.1 MiB database quota\. .*\. Delete keys/,
+      ),
     ]);
     const later = { ...room, inUseBytes: 9e6 };
     expect(statusReport(run.snapshot, { ...inputs, room: later }).next).toBe(well);
@@ -218,8 +219,8 @@ describe('the next action in the status', () => {
     const run = voter().send(probed({ alarms: ['nospace', 'nospace', 'nospace'] }));
     const room = { sizeBytes: 20, inUseBytes: 20, quotaBytes: 20 };
     expect(statusReport(run.snapshot, { ...inputs, room })).toMatchObject({
-      next: expect.stringContaining('makes room in the database'),
-      warnings: ['the database is full, and etcd refuses every write (its alarm nospace)'],
+      next: expect.stringContaining('free space in the database'),
+      warnings: ['the database is full, so etcd rejects all writes (etcd alarm: nospace)'],
       etcd: { alarms: ['nospace'] },
     });
     const refusal = { rule: 'S14', sentence: 'member mb is not healthy' } as const;
@@ -227,7 +228,7 @@ describe('the next action in the status', () => {
     expect(statusReport(run.snapshot, inputs).next).toContain('member mb is not healthy');
     const peers = [peer('b', serving), peer('c', { ...serving, needsOperator: true })];
     run.send({ type: 'gossip.changed', atMs: 0, peers });
-    expect(statusReport(run.snapshot, inputs).next).toContain('a person is needed at c');
+    expect(statusReport(run.snapshot, inputs).next).toContain('An operator is needed on c');
   });
 
   test('is a retry when this node’s snapshots fail', () => {
@@ -249,7 +250,8 @@ describe('the next action in the status', () => {
       .fails('takeSnapshot');
     const timers = [{ id: 'snapshotRetry', leftMs: 25_000 }];
     expect(statusReport(run.snapshot, { ...inputs, timers }).next).toBe(
-      'try the snapshot again in 25s: the latest snapshot failed; the cluster goes on without (rule S19): takeSnapshot failed',
+      'retry the snapshot in 25s: the last snapshot failed (the cluster is not affected, ' +
+        'rule S19): takeSnapshot failed',
     );
   });
 });
@@ -263,7 +265,7 @@ describe('a node that waits for peers', () => {
 
   test('lists the unreachable addresses and its own', () => {
     expect(warningsWith(waiting(), ['x:7980', 'y:7980'])).toEqual([
-      'no peer is heard at x:7980 and y:7980; this one is to be found at a:7980',
+      "no peer responds at x:7980 and y:7980. This node's gossip address is a:7980",
     ]);
   });
 
@@ -276,7 +278,7 @@ describe('a node that waits for peers', () => {
 
   test('warns if no other node is configured or discovered', () => {
     expect(warningsWith(waiting(), [], true)).toEqual([
-      'no other node is named or found, only this one: a:7980',
+      'no peers are configured or discovered, only this node (a:7980)',
     ]);
     const found = waiting().send({ type: 'gossip.changed', atMs: 0, peers: [peer('b')] });
     expect(warningsWith(found, [], true)).toEqual([]);
@@ -291,7 +293,7 @@ describe('a node that waits for peers', () => {
     const run = settledVoter().send(
       probed({ status: silent, linearizable: silent, serializable: silent }),
     );
-    expect(warningsWith(run, ['x:7980']).join()).toContain('no peer is heard at x:7980');
+    expect(warningsWith(run, ['x:7980']).join()).toContain('no peer responds at x:7980');
   });
 
   test('does not warn about old addresses once it is running', () => {

@@ -41,7 +41,8 @@ test('the message says that a pause is indefinite, and when it was requested', (
   const { snapshot } = settledVoter().send(probed({ pause: endless }));
   const [told] = pauseEvents()({ atMs: 0, snapshot });
   expect(told?.sentence).toBe(
-    `the cluster is paused without an end, ordered ${at} by ann@db1 (moving racks): e2d changes nothing in it, and replaces no member, until "e2d cluster resume"`,
+    `the cluster is paused indefinitely, requested ${at} by ann@db1 (moving racks). e2d ` +
+      'makes no changes and replaces no members until you run "e2d cluster resume"',
   );
 });
 

@@ -49,7 +49,7 @@ describe('a waiting node reports the reason and the rule', () => {
     });
     expect(waitingFor(lost('0').done('fetchAhead', { fit: null }).snapshot)).toMatchObject({
       rule: 'S4',
-      sentence: expect.stringContaining('0 is to propose the plan'),
+      sentence: expect.stringContaining('waiting for 0 to propose a plan'),
     });
     const again = lost('0').fails('fetchAhead', 'E2D_CHAIN_BROKEN').elapse('planRetry');
     expect(again.running).toContain('fetchAhead');
@@ -95,24 +95,24 @@ describe('a waiting node reports the reason and the rule', () => {
         .done('launchEtcd', { pid: 7 })
         .send(probed({ status: silent, linearizable: silent }));
       const sentence = expect.stringMatching(
-        /^etcd serves nobody before .*; nothing is heard of the members at http:.*b:2380 and http:.*c:2380$/,
+        /^etcd cannot serve until .*; no contact with the members at http:.*b:2380 and http:.*c:2380$/,
       );
       expect(waitingFor(run.snapshot)).toMatchObject({ rule: 'S10', sentence, command: recover });
       run.send(gossip(peer('b', back), peer('c', { ...back, liveness: 'failed' })));
       expect(waitingFor(run.snapshot)).toMatchObject({
-        sentence: expect.stringMatching(/is there; b is here with data; c is away$/),
+        sentence: expect.stringMatching(/is up; b is up with data; c is unreachable$/),
         command: null,
       });
       run.send(gossip(peer('b'), peer('c', { data: 'lost' }), peer('d')));
       expect(waitingFor(run.snapshot)).toMatchObject({
-        sentence: expect.stringMatching(/; b, c and d are here without data$/),
+        sentence: expect.stringMatching(/; b, c and d are up without data$/),
         command: expect.stringMatching(/^Unless a machine .* run "e2d recover"\.$/),
       });
       run.send(gossip(peer('b')));
       expect(waitingFor(run.snapshot)?.command).toContain('Start the machines that are down');
       run.send(gossip(peer('b', { ...back, mayBeCopy: true })));
       expect(waitingFor(run.snapshot)).toMatchObject({
-        sentence: expect.stringContaining('b is here with a copy of a disk, which is not started'),
+        sentence: expect.stringContaining('b is up with a copied disk, which e2d will not start'),
         command: expect.stringContaining('Start the machines that are down'),
       });
     });
@@ -126,7 +126,7 @@ describe('a waiting node reports the reason and the rule', () => {
         .send(probed({ status: silent, linearizable: silent }))
         .send(gossip(peer('b', { data: 'lost' }), peer('c', { ...back, wasRemoved: true })));
       expect(waitingFor(run.snapshot)).toMatchObject({
-        sentence: expect.stringContaining('c is here and removed from the cluster'),
+        sentence: expect.stringContaining('c is up, but removed from the cluster'),
         command: expect.stringMatching(/^Unless a machine .* run "e2d recover"\.$/),
       });
     });
@@ -135,7 +135,8 @@ describe('a waiting node reports the reason and the rule', () => {
       expect(waitingFor(lost('a').snapshot)).toEqual({
         rule: 'S10',
         sentence:
-          'quorum is lost: 1 of 3 voters answer (a), and 2 must; it comes back by itself with 1 of b and c',
+          'quorum is lost: 1 of 3 voters reachable (a), 2 needed. Quorum returns ' +
+          'automatically when b or c is back',
         command:
           'Start the machines that are down, or fix the network to them. Only if they are permanently lost, run "e2d recover".',
         remedies: [
@@ -150,12 +151,13 @@ describe('a waiting node reports the reason and the rule', () => {
       expect(waitingFor(lost('a').send(gossip(...emptied)).snapshot)).toEqual({
         rule: 'S10',
         sentence:
-          'quorum is lost: 1 of 3 voters answer, and 2 must; b and c came back without data, so that nothing brings it back by itself',
+          'quorum is lost: 1 of 3 voters reachable, 2 needed. It will not return ' +
+          'automatically, because b and c came back without data',
         command: 'e2d recover',
         remedies: [{ kind: 'command', args: ['recover'], text: 'Run "e2d recover".' }],
       });
       const one = lost('a').send(gossip(peer('b', { data: 'lost' })));
-      expect(waitingFor(one.snapshot)?.sentence).toContain('comes back by itself with c');
+      expect(waitingFor(one.snapshot)?.sentence).toContain('returns automatically when c is back');
     });
 
     test('when a restored cluster lost it before the last node had joined', () => {
@@ -170,7 +172,7 @@ describe('a waiting node reports the reason and the rule', () => {
     test('without advising recovery while a majority is present', () => {
       const returning = lost('a').send(gossip(peer('b', back)));
       expect(waitingFor(returning.snapshot)).toMatchObject({
-        sentence: expect.stringContaining('e2d sees to the etcd of b'),
+        sentence: expect.stringContaining('e2d is running on b, and is handling etcd there'),
         command: null,
       });
       const stuck = lost('a').send(gossip(peer('b', { ...back, needsOperator: true })));
@@ -188,10 +190,10 @@ describe('a waiting node reports the reason and the rule', () => {
 
     test('when the other members have it and only this node is affected', () => {
       const serving = gossip(peer('c', { ...back, status: 'running' }), peer('b', back));
-      const word = 'the cluster has quorum, by the word of c';
+      const word = 'The cluster still has quorum, according to c';
       const cases: readonly (readonly [ChartRun, string])[] = [
-        [hung(), `the etcd of this node does not answer, and e2d starts it again if it hangs`],
-        [lost('a'), 'the etcd of this node does not reach the others, and catches up once it does'],
+        [hung(), 'etcd on this node is unresponsive. e2d restarts it if it is hung'],
+        [lost('a'), 'etcd on this node cannot reach its peers, and will catch up once it can'],
       ];
       for (const [run, trouble] of cases) {
         expect(waitingFor(run.send(serving).snapshot)).toEqual({

@@ -61,7 +61,7 @@ test('S1: a disk that is mounted late does not count as lost data', async () => 
 test('S1: data that another manager keeps elsewhere does not count as lost', async () => {
   const dataDir = folderIn(tmpdir());
   const { host, neighbour$, said } = await beside(dataDir);
-  const sentence = `etcd runs, and its data is not in ${dataDir}: give --data-dir the folder`;
+  const sentence = `etcd is running, but its data is not in ${dataDir}: set --data-dir to the directory`;
   await waitUntil(() => said.length > 0, { what: 'it warns', withinMs: 5_000 });
   expect(said).toEqual([expect.stringContaining(sentence)]);
   expect(host.warnings()).toEqual([expect.stringContaining(sentence)]);

@@ -28,7 +28,7 @@ test.each([
   expect(withMissedEtcd(report)).toMatchObject({
     etcd: { state: 'stopped' },
     waitingFor: null,
-    next: expect.stringContaining('no etcd runs here, and e2d would have started it'),
+    next: expect.stringContaining('etcd is not running here, and e2d would have started it'),
   });
 });
 

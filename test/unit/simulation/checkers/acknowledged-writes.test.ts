@@ -39,9 +39,7 @@ test('reports a write that is gone from every disk', async () => {
   const { world } = await worldWithWrites();
   for (const { disk } of world.machines) forget(disk, 'b');
   expect(sentences(world)).toEqual([
-    expect.stringMatching(
-      /^S1 1 acknowledged writes are lost, the first of them b at revision \d+/,
-    ),
+    expect.stringMatching(/^S1 1 acknowledged writes are lost, starting with b at revision \d+/),
   ]);
 });
 

@@ -56,12 +56,14 @@ test('reports a missing cluster record', async () => {
   const client = clientOf(run.world, machineAt(run.world, 0));
   const success = [{ kind: 'delete', key: clusterRecordKey }] as const;
   await answerOf(run, client.transact({ conditions: [], success }), 100);
-  expect(said()).toEqual([`${clusterRecordKey} is missing, and nobody writes it again`]);
+  expect(said()).toEqual([`${clusterRecordKey} is missing and was not written again`]);
 });
 
 test('reports a healthy cluster with no recent snapshot', async () => {
   const { run, said } = await watched();
   storeOf(run.world).isDown = true;
   await run.pass(150_000);
-  expect(said()).toEqual([expect.stringMatching(/^the cluster is well, and its newest snapshot/)]);
+  expect(said()).toEqual([
+    expect.stringMatching(/^the cluster is healthy, but its newest snapshot/),
+  ]);
 });

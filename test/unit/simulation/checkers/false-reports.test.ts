@@ -77,8 +77,10 @@ async function split() {
 }
 
 const splitBrain = [
-  expect.stringMatching(/^S7 cluster \w+ acknowledges writes beside /),
-  expect.stringMatching(/^liveness clusters \w+, \w+ all serve, and no isolation explains it/),
+  expect.stringMatching(/^S7 cluster \w+ acknowledges writes alongside /),
+  expect.stringMatching(
+    /^liveness clusters \w+, \w+ are all serving, and no partition explains it/,
+  ),
 ];
 
 describe('two serving clusters', () => {
@@ -106,7 +108,7 @@ describe('two serving clusters', () => {
     vi.spyOn(waiting, 'waitingFor').mockReturnValue(null);
     expect(verdict()).toEqual(
       ['n1', 'n2', 'n3'].map(
-        (name) => `liveness two clusters serve, and ${name} does not ask an operator`,
+        (name) => `liveness two clusters are serving, but ${name} does not ask for an operator`,
       ),
     );
   });
@@ -142,7 +144,7 @@ describe('although every chart claims to be healthy and `contested`', () => {
       vi.restoreAllMocks();
       return verdict;
     };
-    expect(await verdictWith(3)).toEqual([expect.stringMatching(/a node does not rejoin/)]);
+    expect(await verdictWith(3)).toEqual([expect.stringMatching(/a node has not rejoined/)]);
     expect(await verdictWith(0)).toEqual([]);
   });
 
@@ -152,7 +154,9 @@ describe('although every chart claims to be healthy and `contested`', () => {
     await loseAll(run);
     await run.pass(10_000);
     claimContested(run.world);
-    expect(livenessOf(run.world)).toEqual([expect.stringMatching(/intact backup is not restored/)]);
+    expect(livenessOf(run.world)).toEqual([
+      expect.stringMatching(/intact backup was not restored/),
+    ]);
   });
 });
 

@@ -39,7 +39,9 @@ test('accepts a cluster that serves all acknowledged writes', async () => {
 test('reports a write that is only on a disk, until a request replaces its cluster', async () => {
   const { world } = await forgetful();
   expect(sentences(world)).toEqual([
-    expect.stringMatching(/^S2 1 acknowledged writes are on a disk .* the first of them a at /),
+    expect.stringMatching(
+      /^S2 1 acknowledged writes are on an available disk .* starting with a at /,
+    ),
   ]);
   world.givenUp.add(machineAt(world, 2).identity?.lineage ?? '');
   expect(sentences(world)).toHaveLength(1);

@@ -39,7 +39,7 @@ test('reports a hung e2d, even if its last state was healthy', async () => {
   await run.pass(80_000);
   const { isWell, said } = verdict(run.world);
   expect(isWell).toBe(false);
-  expect(said).toEqual([expect.stringMatching(/^liveness n2 stands still in .*healthy/)]);
+  expect(said).toEqual([expect.stringMatching(/^liveness n2 is stuck in .*healthy/)]);
 });
 
 test('also reports an e2d that hangs while it is waiting', async () => {
@@ -52,7 +52,7 @@ test('also reports an e2d that hangs while it is waiting', async () => {
   await run.pass(10_000);
   machineAt(world, 0).pauseE2d();
   await run.pass(80_000);
-  expect(verdict(world).said).toContainEqual(expect.stringMatching(/^liveness n1 stands still/));
+  expect(verdict(world).said).toContainEqual(expect.stringMatching(/^liveness n1 is stuck/));
 });
 
 test('a node whose etcd hangs is not healthy', async () => {
@@ -91,7 +91,7 @@ test('reports nodes that all wait by a rule, unless they lost disks that they ne
   machineAt(world, 0).dataLost = true;
   machineAt(world, 0).disk.wipe();
   expect(verdict(world).said).toEqual([
-    expect.stringMatching(/^liveness a quorum of disks is there, and .*n1 .*n2 .*n3 /),
+    expect.stringMatching(/^liveness a quorum of disks is available, but .*n1 .*n2 .*n3 /),
   ]);
   machineAt(world, 1).disk.wipe();
   expect(verdict(world)).toEqual({ isWell: false, said: [] });

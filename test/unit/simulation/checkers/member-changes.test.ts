@@ -34,7 +34,7 @@ function said({ violations }: MemberChanges): readonly string[] {
 describe('changes made to the etcd model', () => {
   test.each([
     [true, []],
-    [false, expect.arrayContaining(['S11 the member is well'])],
+    [false, expect.arrayContaining(['S11 it was removed while healthy'])],
   ])('a healthy member may leave only if an operator asked (%s)', async (wasAsked, expected) => {
     const run = await checkedWorld();
     const fault = { atMs: 0, forMs: 0, machines: [1], strength: 0 };
@@ -55,7 +55,7 @@ describe('changes made to the etcd model', () => {
     machine.killEtcd();
     await run.pass(2_000);
     await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).remove(memberId));
-    expect(said(run.checker)).toEqual([expect.stringMatching(/^S11 it has its data, /)]);
+    expect(said(run.checker)).toEqual([expect.stringMatching(/^S11 it still has its data /)]);
   });
 
   test('accepts a cluster that forms and replaces a lost disk', async () => {
@@ -84,7 +84,9 @@ describe('changes made to the etcd model', () => {
     const run = await checkedWorld();
     const client = clientOf(run.world, machineAt(run.world, 0));
     await answerOf(run, client.addMember(['http://10.0.8.1:2380']));
-    expect(said(run.checker)).toEqual(['S13 a voter was added that never was a learner']);
+    expect(said(run.checker)).toEqual([
+      'S13 it was added as a voter without being a learner first',
+    ]);
   });
 
   test('reports the removal of a healthy voter under S11, with each reason', async () => {
@@ -93,9 +95,9 @@ describe('changes made to the etcd model', () => {
     const [asked, gone] = [machineAt(run.world, 0), machineAt(run.world, 1)];
     await answerOf(run, clientOf(run.world, asked).remove(memberIdOf(gone)));
     expect(said(run.checker)).toEqual([
-      'S11 the margin goes from 1 to 0',
-      'S11 the member is well',
-      'S11 it has its data, and was away for 0 ms',
+      'S11 the quorum margin drops from 1 to 0',
+      'S11 it was removed while healthy',
+      'S11 it still has its data and was unreachable for only 0 ms',
     ]);
   });
 
@@ -107,7 +109,9 @@ describe('changes made to the etcd model', () => {
     await run.pass(5_000);
     await answerOf(run, clientOf(run.world, asked).remove(memberIdOf(gone)));
     expect(said(run.checker)).toEqual([
-      expect.stringMatching(/^S11 it has its data, and was away for [45]\d\d\d ms$/),
+      expect.stringMatching(
+        /^S11 it still has its data and was unreachable for only [45]\d\d\d ms$/,
+      ),
     ]);
   });
 
@@ -118,7 +122,9 @@ describe('changes made to the etcd model', () => {
     gone.pauseEtcd()();
     await run.pass(20_000);
     await answerOf(run, clientOf(run.world, asked).remove(memberIdOf(gone)));
-    expect(said(run.checker)).toContain('S11 it has its data, and was away for 0 ms');
+    expect(said(run.checker)).toContain(
+      'S11 it still has its data and was unreachable for only 0 ms',
+    );
   });
 
   test('reports a removal beyond the hourly cap under S14', async () => {
@@ -130,7 +136,9 @@ describe('changes made to the etcd model', () => {
       await run.pass(10_000);
       await answerOf(run, client.remove(memberIdOf(machineAt(run.world, index))));
     }
-    expect(said(run.checker)).toEqual(['S14 1 were removed within the hour, of 1 allowed']);
+    expect(said(run.checker)).toEqual([
+      'S14 1 members were already removed within the hour, and the limit is 1',
+    ]);
   });
 });
 
@@ -182,12 +190,14 @@ describe('changes that the model itself would refuse', () => {
   test('reports a second learner under S13, but not the first', () => {
     expect(judged(event({ kind: 'addLearner' }))).toEqual([]);
     expect(judged(event({ kind: 'addLearner', learnersBefore: ['1'] }))).toEqual([
-      'S13 there is a second learner',
+      'S13 it was added as a second learner',
     ]);
   });
 
   test('reports the removal of a voter while there is a learner under S14', () => {
-    expect(judged(event({ learnersBefore: ['1'] }))).toEqual(['S14 a learner is on its way']);
+    expect(judged(event({ learnersBefore: ['1'] }))).toEqual([
+      'S14 it was removed while a learner was joining',
+    ]);
   });
 
   test('reports the removal of a learner with data before its timeout under S13', () => {
@@ -205,7 +215,7 @@ describe('changes that the model itself would refuse', () => {
 
   test('reports a promotion above the lag limit under S13, but not an unknown lag', () => {
     expect(judged(event({ kind: 'promote', lagEntries: 1_001 }))).toEqual([
-      'S13 the learner lacks 1001 entries',
+      'S13 the learner was promoted while 1001 entries behind',
     ]);
     expect(judged(event({ kind: 'promote', lagEntries: 1_000 }))).toEqual([]);
     expect(judged(event({ kind: 'promote', lagEntries: null }))).toEqual([]);
@@ -214,17 +224,17 @@ describe('changes that the model itself would refuse', () => {
   test('reports a change without quorum under S11', () => {
     const { leaderId } = event();
     expect(judged(event({ healthyBefore: [leaderId] }))).toEqual([
-      'S11 quorum was not held before',
-      'S11 the margin goes from -1 to -1',
+      'S11 the cluster had no quorum before the removal',
+      'S11 the quorum margin drops from -1 to -1',
     ]);
   });
 
   test('reports a removal that loses quorum under S11', () => {
     const { leaderId } = event();
     const two = { votersBefore: [leaderId, 'f00d'], healthyBefore: [leaderId, 'f00d'] };
-    expect(judged(event(two))).toEqual(['S11 the member is well']);
+    expect(judged(event(two))).toEqual(['S11 it was removed while healthy']);
     const own = event({ ...two, memberId: leaderId, healthyBefore: [leaderId] });
-    expect(judged(own)).toContain('S11 the margin goes from -1 to -1');
+    expect(judged(own)).toContain('S11 the quorum margin drops from -1 to -1');
   });
 
   test('counts removals for one hour, and does not count those of learners', () => {
@@ -238,7 +248,7 @@ describe('changes that the model itself would refuse', () => {
     const soon = event({ atMs: atMs + 3_599_999, memberId, votersBefore: voters });
     const elsewhere = { ...soon.member, peerUrls: ['http://10.0.0.99:2380'] };
     expect(judged(event(), { ...soon, member: elsewhere })).toEqual([
-      'S14 1 were removed within the hour, of 1 allowed',
+      'S14 1 members were already removed within the hour, and the limit is 1',
     ]);
     // The same disk is lost twice.
     expect(judged(event(), soon)).toEqual([]);

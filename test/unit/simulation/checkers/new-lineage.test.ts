@@ -46,7 +46,7 @@ test('a record whose lineage differs from the plan violates S5', async () => {
   const { run, clusterId, origin, put } = await restored();
   await put('/_e2d/cluster', JSON.stringify({ lineage: 'theirs', requiredSize: 3 }));
   expect(sentences(run.world)).toEqual([
-    `S5 ${clusterId}: it says that it is of theirs, not ${origin.planId}`,
+    `S5 ${clusterId}: its record has lineage theirs, not ${origin.planId}`,
   ]);
 });
 
@@ -54,7 +54,7 @@ test('a restore marker for other content violates S5', async () => {
   const { run, clusterId, put } = await restored();
   await put('/_e2d/snapshot', JSON.stringify({ sha256: 'another' }));
   expect(sentences(run.world)).toEqual([
-    `S5 ${clusterId}: /_e2d/snapshot does not tell what it was restored from`,
+    `S5 ${clusterId}: /_e2d/snapshot does not identify the restored snapshot`,
   ]);
 });
 
@@ -65,7 +65,9 @@ test('a missing marker is excused only after an operator has deleted all keys', 
   const success = [{ kind: 'delete', key: '/_e2d/snapshot', end: '/_e2d/snapshou' }] as const;
   await answerOf(run, client.transact({ conditions: [], success }), 1_000);
   world.keysDeletedAtMs = world.time.nowMs();
-  expect(sentences(world)).toEqual([expect.stringContaining('does not tell what it was restored')]);
+  expect(sentences(world)).toEqual([
+    expect.stringContaining('does not identify the restored snapshot'),
+  ]);
   inject(world, { kind: 'keys-deleted', atMs: 0, forMs: 0, machines: [0], strength: 0.1 });
   await run.pass(20_000);
   expect(sentences(world)).toEqual([]);
@@ -87,7 +89,7 @@ test('an e2d key that was not cleared violates S5', async () => {
     }
   }
   expect(sentences(run.world)).toContain(
-    `S5 ${clusterId}: /_e2dleft is left of the cluster that the snapshot is of`,
+    `S5 ${clusterId}: /_e2dleft is left over from the snapshot's cluster`,
   );
 });
 
@@ -95,6 +97,8 @@ test('a revision that watchers have already seen violates S5', async () => {
   const { run, clusterId, origin } = await restored();
   rewrite(run.world, { ...origin, revision: 1 });
   expect(sentences(run.world)).toContainEqual(
-    expect.stringMatching(new RegExp(`^S5 ${clusterId} began at revision 1, and \\d+ was shown`)),
+    expect.stringMatching(
+      new RegExp(`^S5 ${clusterId} started at revision 1, but clients had already seen \\d+`),
+    ),
   );
 });

@@ -94,7 +94,7 @@ describe('after disks were lost', () => {
     checker.finish(run.world);
     expect(said()).toEqual([
       expect.stringMatching(
-        `^S4 cluster \\w+ began empty, and the store holds ${store?.entries[0]?.id}`,
+        `^S4 cluster \\w+ started empty, but the backup store contains ${store?.entries[0]?.id}`,
       ),
       expect.stringMatching(/^S7 etcd ran in 2 clusters: /),
     ]);
@@ -111,7 +111,8 @@ describe('after disks were lost', () => {
     (etcd.acknowledged as object[]).push({ ...write, clusterId: before?.clusterId });
     checker.finish(run.world);
     expect(said()).toEqual([
-      `S7 cluster ${machines[0]?.disk.data?.clusterId} acknowledges writes beside other, which follows it`,
+      `S7 cluster ${machines[0]?.disk.data?.clusterId} acknowledges writes alongside its ` +
+        'successor other',
     ]);
   });
 });

@@ -27,7 +27,7 @@ test('reports a current member that moves its data aside under S2', async () => 
   const run = await settledWorld();
   const memberId = memberIdOf(machineAt(run.world, 0));
   expect(judged(run, move)).toEqual([
-    `S2 n1 moves its data aside, and is member ${memberId} still`,
+    `S2 n1 moved its data aside while it was still member ${memberId}`,
   ]);
 });
 

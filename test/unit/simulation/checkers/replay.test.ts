@@ -102,7 +102,7 @@ describe('replay of the recorded steps', () => {
     if (entry === undefined) throw new Error('etcd was never probed');
     const event = JSON.parse(JSON.stringify(entry.event).replace(/"revision":\d+/, '"revision":1'));
     entries[at] = { ...entry, event };
-    expect(sentences()).toEqual(['replay n2 ends in another context']);
+    expect(sentences()).toEqual(['replay n2 ends with a different context']);
   });
 
   test('reports values that are not plain data, because a recording cannot hold them', () => {
@@ -113,6 +113,6 @@ describe('replay of the recorded steps', () => {
     const { probe } = entry.snapshot.context;
     const context = { ...entry.snapshot.context, probe: { ...probe, alarms: new Set(['x']) } };
     entries.push({ ...entry, snapshot: Object.assign({}, entry.snapshot, { context }) });
-    expect(sentences()).toEqual(['replay n2 ends in another context']);
+    expect(sentences()).toEqual(['replay n2 ends with a different context']);
   });
 });

@@ -62,7 +62,7 @@ describe('moving data aside for a restore', () => {
     checker.happened({ kind: 'makingWay', machine: 'n1', plan });
     expect(said()).toEqual(
       ['n1', 'n2', 'n3'].map(
-        (name) => `S2 n1 restores by plan ${plan.id}, and ${name} has its data`,
+        (name) => `S2 n1 restores plan ${plan.id}, but ${name} still has its data`,
       ),
     );
   });
@@ -87,8 +87,8 @@ describe('moving data aside for a restore', () => {
     const plan = planOf(run, pinned);
     checker.happened({ kind: 'makingWay', machine: 'n1', plan });
     expect(said()).toEqual([
-      `S4 n1 makes way for plan ${plan.id}, whose data is not ready`,
-      `S4 n1 makes way for plan ${plan.id}, to which it has not agreed`,
+      `S4 n1 began installing plan ${plan.id} before its data was staged`,
+      `S4 n1 began installing plan ${plan.id} without agreeing to it`,
     ]);
   });
 });
@@ -106,7 +106,8 @@ describe('the restored data', () => {
       checker.happened({ kind: 'installed', machine: 'n1', plan });
     }
     expect(said()).toEqual([
-      `S4 n1 restored ${other.sha256} by ${plan.id}, and plan ${plan.id} another content`,
+      `S4 n1 restored ${other.sha256} by ${plan.id}, but plan ${plan.id} specifies ` +
+        'different content',
     ]);
   });
 
@@ -122,7 +123,9 @@ describe('the restored data', () => {
     const empty = data.log.slice(1);
     second.disk.format({ ...data, log: empty });
     checker.look(run.world);
-    expect(said()).toEqual([`S4 n2 restored nothing, and plan ${plan.id} another content`]);
+    expect(said()).toEqual([
+      `S4 n2 restored nothing, but plan ${plan.id} specifies different content`,
+    ]);
   });
 
   test('a request that no operator made is reported', async () => {
@@ -140,13 +143,13 @@ describe('the restored data', () => {
     checker.happened({ ...choice, snapshotId: 'two', order });
     expect(said()).toEqual([]);
     checker.happened({ ...choice, snapshotId: 'one', order });
-    expect(said()).toEqual([`S4 n1 was told two, and took one (${content.sha256})`]);
+    expect(said()).toEqual([`S4 n1 was asked for two, but chose one (${content.sha256})`]);
   });
 });
 
 describe('agreeing to a plan', () => {
-  const restore = 'S1 n1 agrees on to restore one, and found the store';
-  const anew = 'S1 n1 agrees on a new cluster, and found the store';
+  const restore = 'S1 n1 agreed to restore one, although the backup store was';
+  const anew = 'S1 n1 agreed to a new cluster, although the backup store was';
   test.each<[Fact | null, readonly string[]]>([
     [null, [`${restore} null`, `${anew} null`]],
     ['unreadable', [`${restore} unreadable`, `${anew} unreadable`]],

@@ -34,7 +34,7 @@ test('accepts every object that the cluster stored', async () => {
 test('a snapshot that is visible before it is complete violates S6', async () => {
   const { checker, said } = await watched();
   checker.happened(created('nowhere', 'any'));
-  expect(said()).toEqual(['S6 nowhere shows, and is not complete']);
+  expect(said()).toEqual(['S6 nowhere is listed but incomplete']);
 });
 
 test('a snapshot stored under another lineage than its cluster’s violates S6', async () => {
@@ -46,7 +46,7 @@ test('a snapshot stored under another lineage than its cluster’s violates S6',
   store.put(recordKey(newest.id), body);
   checker.happened(created(newest.id, 'theirs'));
   expect(said()).toEqual([
-    `S6 ${newest.id} went into lineage theirs, and its cluster is of ${lineage}`,
+    `S6 ${newest.id} was stored under lineage theirs, but its cluster has lineage ${lineage}`,
   ]);
 });
 
@@ -57,7 +57,7 @@ test('a record that does not match the content violates S6', async () => {
   const keyspace = sealed({ ...data.keyspace, revision: 1 });
   store.put(dataKey(newest.id), { ...data, keyspace });
   checker.happened(created(newest.id, newest.record.lineage));
-  expect(said()).toEqual([`S6 ${newest.id} has another content than its record says`]);
+  expect(said()).toEqual([`S6 the content of ${newest.id} does not match its record`]);
 });
 
 test('only a snapshot’s own lineage may prune it, and never the newest one', async () => {
@@ -68,8 +68,8 @@ test('only a snapshot’s own lineage may prune it, and never the newest one', a
   checker.happened(removed(older.id, 'theirs'));
   checker.happened(removed(newest.id, lineage));
   expect(said()).toEqual([
-    `S6 ${older.id} of ${lineage} was let go by theirs`,
-    `S6 ${newest.id}, the newest of ${lineage}, was let go`,
+    `S6 ${older.id} of lineage ${lineage} was pruned by lineage theirs`,
+    `S6 ${newest.id}, the newest snapshot of ${lineage}, was pruned`,
   ]);
 });
 
@@ -80,7 +80,7 @@ test('S21: one wrong clock must not prune a recent snapshot; two may, by a day',
   if (one === undefined || other === undefined) throw new Error('too few machines');
   one.wallSkewMs = 86_400_000;
   checker.happened(removed(older.id, lineage));
-  expect(said()).toEqual([expect.stringMatching(/^S21 .* was let go \d+ s after it was taken$/)]);
+  expect(said()).toEqual([expect.stringMatching(/^S21 .* was pruned \d+ s after it was taken$/)]);
   other.wallSkewMs = -86_400_000;
   checker.happened(removed(older.id, lineage));
   expect(said()).toHaveLength(1);
@@ -103,5 +103,7 @@ test('the newest restore-tested snapshot must be kept, however old it is', async
     },
   });
   checker.happened(removed(older.id, lineage));
-  expect(said()).toEqual([`S6 ${older.id}, the newest proven one of ${lineage}, was let go`]);
+  expect(said()).toEqual([
+    `S6 ${older.id}, the newest restore-tested snapshot of ${lineage}, was pruned`,
+  ]);
 });

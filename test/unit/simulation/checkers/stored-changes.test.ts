@@ -56,7 +56,7 @@ test('reports a write that is not backed up in time, and one that follows a gap'
   store.isFull = false;
   await run.pass(10_000);
   stored.finish(run.world);
-  expect(said()).toEqual([expect.stringMatching(/its store does not lead to revision \d+/)]);
+  expect(said()).toEqual([expect.stringMatching(/its backup cannot restore revision \d+/)]);
   await write(2, 3_500);
   store.lose(store.shownSegments.at(-2) ?? '');
   stored.finish(run.world);

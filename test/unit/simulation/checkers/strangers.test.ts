@@ -29,7 +29,7 @@ test('accepts writes by others to their own cluster', async () => {
 test('reports an e2d key or a new member in a foreign cluster', async () => {
   const { run, clusterId, endpoint } = await besideStranger();
   await answerOf(run, endpoint.put('/_e2d/cluster', '{}'));
-  const written = `S22 cluster ${clusterId} is somebody else's, and /_e2d/cluster was written into it`;
+  const written = `S22 cluster ${clusterId} is an unrelated cluster, but /_e2d/cluster was written into it`;
   expect(sentences(run.world)).toEqual([written]);
   const other = await besideStranger();
   await answerOf(other.run, other.endpoint.addLearner(['http://10.0.0.9:2380']));
@@ -41,6 +41,6 @@ test('reports a node that considers itself a member of a foreign cluster', async
   const machine = machineAt(run.world, 1);
   machine.identity = machine.identity && { ...machine.identity, clusterId };
   expect(sentences(run.world)).toEqual([
-    expect.stringMatching(/^S22 n2 takes itself for a member/),
+    expect.stringMatching(/^S22 n2 considers itself a member/),
   ]);
 });

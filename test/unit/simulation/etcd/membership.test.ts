@@ -423,7 +423,7 @@ describe('e2d’s cluster changes', () => {
     await cluster.clock.run(60_000);
     expect(await turn(other)).toMatchObject({
       kind: 'refused',
-      refusal: { sentence: expect.stringContaining('two would be away') },
+      refusal: { sentence: expect.stringContaining('only one member may be down at a time') },
     });
     cluster.start(one!, cluster.launch('abc', existing));
     await cluster.clock.run(3_000);

@@ -14,11 +14,11 @@ describe('the tool’s error output', () => {
     ['panic: freepages: failed to get all reachable pages\n', /^panic: freepages/],
     [
       'unexpected fault address 0x7f\nfatal error: fault\n[signal SIGBUS]\n',
-      'it refers to pages that are not in it',
+      'it refers to missing pages',
     ],
     [
       'Error: expected sha256 [1 2 3], got [4 5 6]\n',
-      'the SHA-256 of its content is not the one at its end',
+      'its content does not match its trailing SHA-256',
     ],
     ['', 'exit code 1'],
     [`Error: ${'x'.repeat(1_000)}`, /^x{199}…$/],
