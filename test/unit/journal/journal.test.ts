@@ -119,7 +119,7 @@ describe('a segment', () => {
     }
     expect(notes.map(({ sentence }) => sentence)).toEqual([
       expect.stringMatching(
-        /one-0001\.jsonl\.gz ends in the middle of line 7, which is left out\.$/,
+        /one-0001\.jsonl\.gz ends in the middle of line 7\. That line was skipped\.$/,
       ),
     ]);
   });

@@ -117,13 +117,13 @@ describe('what is odd is told, and read all the same:', () => {
     const [run] = await openLogs([folder], { onNote });
     expect(await seqsOf(run)).toEqual(upTo(last.seq));
     expect(notes.map(({ sentence }) => sentence)).toEqual([
-      `${packed} is the same segment as ${plain}, and is left out.`,
+      `Skipped ${packed}, because it is the same segment as ${plain}.`,
     ]);
   });
 
   test.each([
     ['', 'it is empty.'],
-    ['{"format":"e2d-ev', 'its first line is no JSON.'],
+    ['{"format":"e2d-ev', 'its first line is not valid JSON.'],
   ])('a segment of which only %j was written', async (text, reason) => {
     const { folder, last } = await recordedRun('one');
     const file = join(folder, '20260102T030405Z-two-0001.jsonl');
@@ -132,7 +132,7 @@ describe('what is odd is told, and read all the same:', () => {
     const [run] = await openLogs([folder], { onNote });
     expect(await seqsOf(run)).toEqual(upTo(last.seq));
     expect(notes.map(({ sentence }) => sentence)).toEqual([
-      `${file} is no event log of e2d: ${reason} It is left out.`,
+      `${file} is not an e2d event log: ${reason} It was skipped.`,
     ]);
     await expect(openLogs([file])).rejects.toMatchObject({ code: 'E2D_LOG_FOREIGN', exit: 2 });
   });
@@ -140,9 +140,9 @@ describe('what is odd is told, and read all the same:', () => {
 
 describe('what holds no log is an error that names it:', () => {
   test.each([
-    ['nowhere', 'E2D_LOG_UNREADABLE', /nowhere cannot be read: there is no such file/],
-    ['empty', 'E2D_LOG_UNREADABLE', /^The folder .*empty holds no event log\.$/],
-    ['other.jsonl', 'E2D_LOG_FOREIGN', /other\.jsonl is no event log of e2d/],
+    ['nowhere', 'E2D_LOG_UNREADABLE', /Cannot read .*nowhere: no such file or directory/],
+    ['empty', 'E2D_LOG_UNREADABLE', /^The directory .*empty contains no event log\.$/],
+    ['other.jsonl', 'E2D_LOG_FOREIGN', /other\.jsonl is not an e2d event log/],
   ])('%s', async (name, code, message) => {
     const folder = await temporaryFolder();
     await mkdir(join(folder, 'empty'));

@@ -74,23 +74,23 @@ test('wherever a log is cut off, all whole lines of it are read', async () => {
     expect(lines).toEqual(whole.slice(0, lines.length));
     expect(lines.length - count).toBeLessThanOrEqual(1);
     expect(notes.map(({ sentence }) => sentence)).toEqual(
-      isTorn ? [`x.jsonl ends in the middle of line ${count + 1}, which is left out.`] : [],
+      isTorn ? [`x.jsonl ends in the middle of line ${count + 1}. That line was skipped.`] : [],
     );
   }
 });
 
 describe('what is no event log is said to be none:', () => {
-  const stateDirOwnerError = 'E2D_LOG_FOREIGN: x.jsonl is no event log of e2d:';
+  const stateDirOwnerError = 'E2D_LOG_FOREIGN: x.jsonl is not an e2d event log:';
   test.each([
     ['nothing', '', 'it is empty'],
-    ['text', 'hello\nworld\n', 'its first line is no JSON'],
-    ['bytes', new Uint8Array([0xff, 0xfe, 0, 10]), 'its first line is no UTF-8 text'],
-    ['a JSON log', '{"level":"info"}\n', 'its first line does not say "format":"e2d-events"'],
-    ['a list', '[1]\n', 'its first line does not say "format":"e2d-events"'],
-    ['a word', '"e2d-events"', 'its first line does not say "format":"e2d-events"'],
-    ['a trap', '{"problem":"x","kind":"y"}\n', 'its first line does not say "format":"e2d-events"'],
+    ['text', 'hello\nworld\n', 'its first line is not valid JSON'],
+    ['bytes', new Uint8Array([0xff, 0xfe, 0, 10]), 'its first line is not valid UTF-8'],
+    ['a JSON log', '{"level":"info"}\n', 'its first line does not contain "format":"e2d-events"'],
+    ['a list', '[1]\n', 'its first line does not contain "format":"e2d-events"'],
+    ['a word', '"e2d-events"', 'its first line does not contain "format":"e2d-events"'],
+    ['a trap', '{"problem":"x","kind":"y"}\n', 'its first line does not contain "format":"e2d-events"'],
     ['a blob', 'x'.repeat(2_000), 'its first line is longer than 1000 bytes'],
-    ['packed text', gzipSync('hello\n'), 'its first line is no JSON'],
+    ['packed text', gzipSync('hello\n'), 'its first line is not valid JSON'],
   ])('%s', async (_, text, problem) => {
     expect(await problemOf(read(text, { maxLineBytes: 1_000 }))).toBe(
       `${stateDirOwnerError} ${problem}.`,
@@ -106,30 +106,34 @@ describe('what an event log must not hold is named by its line:', () => {
   };
   const event = '"event":{"type":"x"},"state":"s"';
   test.each([
-    ['other text', replaced(3, 'oops'), 'line 3 is no JSON'],
-    ['an empty line', replaced(3, ''), 'line 3 is no JSON'],
-    ['a number', replaced(3, '7'), 'line 3 is no JSON object'],
-    ['another object', replaced(3, '{"a":1}'), 'line 3 is wrong at seq: Invalid input'],
+    ['other text', replaced(3, 'oops'), 'line 3 is not valid JSON'],
+    ['an empty line', replaced(3, ''), 'line 3 is not valid JSON'],
+    ['a number', replaced(3, '7'), 'line 3 is not a JSON object'],
+    ['another object', replaced(3, '{"a":1}'), 'line 3 is invalid at seq: Invalid input'],
     [
       'an entry without effects',
       replaced(3, `{"seq":2,"atMs":0,"actor":"node",${event}}`),
-      'line 3 is wrong at effects: Invalid input',
+      'line 3 is invalid at effects: Invalid input',
     ],
     [
       'a time before all time',
       replaced(3, '{"seq":2,"atMs":-1,"again":1}'),
-      'line 3 is wrong at atMs: Too small',
+      'line 3 is invalid at atMs: Too small',
     ],
     [
       'a repeat of nothing',
       replaced(3, '{"seq":2,"atMs":1,"again":99}'),
-      'line 3 repeats entry 99, which is gone',
+      'line 3 repeats entry 99, which is missing',
     ],
-    ['a second header', async () => (await recorded()).repeat(2), 'line 7 begins another segment'],
+    [
+      'a second header',
+      async () => (await recorded()).repeat(2),
+      'line 7 is the header of another segment',
+    ],
     [
       'a header of ours that lacks a part',
       async () => '{"format":"e2d-events","version":1}\n',
-      'its first line is wrong at run',
+      'its first line is invalid at run',
     ],
     ['a line that is too long', replaced(3, ' '.repeat(5_000)), 'line 3 is longer than 4000 bytes'],
   ])('%s', async (_, make, problem) => {
@@ -141,27 +145,28 @@ describe('what an event log must not hold is named by its line:', () => {
 test('a format that is not known is named, with what to do', async () => {
   const said = await problemOf(read('{"format":"e2d-events","version":3,"new":true}\n'));
   expect(said).toBe(
-    'E2D_LOG_VERSION: x.jsonl is an event log, but its format version is 3, and this e2d reads versions 1 and 2.',
+    'E2D_LOG_VERSION: Cannot read the event log x.jsonl: its format version is 3, but this ' +
+      'e2d reads only versions 1 and 2.',
   );
 });
 
 describe('what cannot be read is said to be unreadable:', () => {
   test.each([
-    ['nowhere.jsonl', 'there is no such file'],
+    ['nowhere.jsonl', 'no such file or directory'],
     ['.', 'it is a directory'],
-    ['x.jsonl/y', 'a part of its path is no directory'],
+    ['x.jsonl/y', 'part of the path is not a directory'],
   ])('%s', async (name, reason) => {
     const folder = await temporaryFolder();
     await writeFile(join(folder, 'x.jsonl'), 'x');
     const said = await problemOf(collect(readLog(join(folder, name))));
-    expect(said).toContain('E2D_LOG_UNREADABLE: The event log ');
-    expect(said).toContain(`cannot be read: ${reason}`);
+    expect(said).toContain('E2D_LOG_UNREADABLE: Cannot read the event log ');
+    expect(said).toContain(`${join(folder, name)}: ${reason}`);
   });
 
   test('a compressed file that was cut off', async () => {
     const packed = gzipSync(await recorded());
     const said = await problemOf(read(packed.subarray(0, packed.length - 20)));
-    expect(said).toContain('cannot be read: it is a damaged gzip file (unexpected end of file).');
+    expect(said).toContain('x.jsonl: it is a damaged gzip file (unexpected end of file).');
   });
 });
 

@@ -8,10 +8,10 @@ import type { LogNote } from '../../../src/journal/read-log.ts';
 import type { FileCalls } from '../../../src/journal/segment-file.ts';
 import { collect, isHeader, Recording, temporaryFolder } from './recording.ts';
 
-const recovered = 'Events are recorded again.';
+const recovered = 'Writing to the event log has resumed.';
 
 function lost(problem: string): string {
-  return `Events are not recorded: ${problem}. The node runs on, and tries again.`;
+  return `Cannot write the event log: ${problem}. The node keeps running and will retry.`;
 }
 
 /** A disk that takes only so many bytes, and whose calls can be made to fail. */
@@ -58,17 +58,17 @@ describe('a disk that is full', () => {
     disk.room = 10;
     recording.probe(901);
     expect(await readFile(join(recording.folder, first), 'utf8')).toBe(before);
-    expect(recording.told).toEqual([lost('no space is left on the device')]);
+    expect(recording.told).toEqual([lost('no space left on device')]);
     expect(recording.journal.report()).toEqual({
       state: 'not-recording',
       file: null,
-      problem: 'no space is left on the device',
+      problem: 'no space left on device',
     });
     recording.probes(20);
     disk.room = Number.POSITIVE_INFINITY;
     recording.nowMs += 30_000;
     recording.probe(903).probe(904);
-    expect(recording.told).toEqual([lost('no space is left on the device'), recovered]);
+    expect(recording.told).toEqual([lost('no space left on device'), recovered]);
     expect(recording.journal.report().file).toMatch(/-0002\.jsonl$/);
     const notes: LogNote[] = [];
     const seqs = await seqsIn(recording.folder, notes);
@@ -114,7 +114,7 @@ describe('a disk that is full', () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
     onTestFinished(() => void execFileSync('umount', ['-l', folder]));
     const recording = new Recording(join(folder, 'events')).begin().probes(150);
-    expect(recording.told).toEqual([lost('no space is left on the device')]);
+    expect(recording.told).toEqual([lost('no space left on device')]);
     const before = await seqsIn(recording.folder);
     expect(before.length).toBeGreaterThan(20);
     // Old segments are compressed in the background, and that may lack room as well, or make some.
@@ -122,8 +122,8 @@ describe('a disk that is full', () => {
     for (const file of await recording.files()) await rm(join(recording.folder, file));
     recording.nowMs += 30_000;
     recording.probe(901);
-    const ofRecording = recording.told.filter((sentence) => sentence.startsWith('Events are'));
-    expect(ofRecording).toEqual([lost('no space is left on the device'), recovered]);
+    const ofRecording = recording.told.filter((sentence) => /^(Cannot write|Writing to) the event log/.test(sentence));
+    expect(ofRecording).toEqual([lost('no space left on device'), recovered]);
     expect(await seqsIn(recording.folder)).toEqual([recording.last.seq]);
   });
 });
@@ -132,17 +132,17 @@ test('a folder that is removed is noticed within a second, and made again', asyn
   const recording = new Recording(await temporaryFolder()).begin();
   await rm(recording.folder, { recursive: true });
   recording.probe(900);
-  expect(recording.told).toEqual([lost('its file was removed')]);
+  expect(recording.told).toEqual([lost('the file was deleted')]);
   recording.nowMs += 30_000;
   recording.probe(900);
-  expect(recording.told).toEqual([lost('its file was removed'), recovered]);
+  expect(recording.told).toEqual([lost('the file was deleted'), recovered]);
   expect(await seqsIn(recording.folder)).toEqual([recording.last.seq]);
 });
 
 test.each([
   ['EROFS', 'the file system is read-only'],
-  ['EACCES', 'permission is denied'],
-  ['EIO', 'the disk does not work as it should (EIO)'],
+  ['EACCES', 'permission denied'],
+  ['EIO', 'disk I/O error (EIO)'],
   ['EXYZ', 'EXYZ: something'],
 ])('%s from the first moment is told, and the run is recorded later', async (code, problem) => {
   const disk = new Disk();

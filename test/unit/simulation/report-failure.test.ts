@@ -6,14 +6,14 @@ describe('the report of a failing seed', () => {
   const failed = scriptedResult({
     seed: 41,
     size: 5,
-    violations: [broken('S11', 'member 1a: the member is well'), broken('liveness', 'n2 hangs')],
+    violations: [broken('S11', 'member 1a: it was removed while healthy'), broken('liveness', 'n2 hangs')],
     tail: ['   1.000s n1 one', '   2.000s n2 two'],
   });
 
   test('has the seed, each violation, the last transitions and the command to reproduce it', () => {
     expect(failureLines(failed)).toEqual([
       'Seed 41 (5 nodes) fails:',
-      '  S11 at 12.3s: member 1a: the member is well',
+      '  S11 at 12.3s: member 1a: it was removed while healthy',
       '  liveness at 12.3s: n2 hangs',
       'Last transitions:',
       '     1.000s n1 one',

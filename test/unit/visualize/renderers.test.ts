@@ -118,9 +118,9 @@ describe('the tables', () => {
     expect(effects).toEqual([
       '`busy` <- `note`, `open`; runs `watch`, `work`',
       '`busy.second` <- runs `rest`',
-      '`busy` (enters anew) <- `open`; runs `watch`, `work`',
+      '`busy` (re-enters) <- `open`; runs `watch`, `work`',
       '`busy` <- runs `work`',
-      '`busy.second` (enters anew) <- `open`; runs `watch`, `rest`',
+      '`busy.second` (re-enters) <- `open`; runs `watch`, `rest`',
       '`split.left.two` <- `open`; runs `rest`',
       'stays <- `note`',
     ]);

@@ -53,7 +53,7 @@ describe('the bundled diagrams', () => {
   test.each(['unheard-of', '../package', '', 'a/b'])('are not found as "%s"', async (name) => {
     await expect(readPicture(name)).rejects.toMatchObject({
       code: 'E2D_NO_PICTURE',
-      message: expect.stringContaining(`There is no picture "${name}" in this e2d`),
+      message: expect.stringContaining(`Cannot read the diagram "${name}" from`),
     });
   });
 });

@@ -78,7 +78,7 @@ test('a shorter delay runs out by the clock of the log', () => {
   const difference = whatIf(run, (all) => ({ ...all, bootstrapTimeoutMs: 90_000 }));
   expect(run.state).toBe('active.deciding.overdue');
   expect(difference).toMatchObject({ atMs: 1_000 + 90_000, seq: 5 });
-  expect(difference?.because).toBe('the delay bootstrapTimeout would have run out by then');
+  expect(difference?.because).toBe('the timer bootstrapTimeout would already have fired');
   expect(difference?.instead.state).toBe('active.deciding.overdue');
 });
 
@@ -115,7 +115,7 @@ test('a cap of none would have refused the removal, one of three would not', () 
 });
 
 test('a higher cap would not have held a removal back that was', () => {
-  const sentence = '3 members were removed in the last hour, and the cap is 3';
+  const sentence = 'the hourly limit on removals is reached (3 removed, limit 3)';
   const output = { kind: 'refused', refusal: { rule: 'S14', sentence } };
   const run = removalRun().done('remove', output);
   expect(whatIf(run, policy({ maxRemovalsPerHour: 2 }))).toBeNull();

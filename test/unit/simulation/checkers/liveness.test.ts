@@ -70,7 +70,7 @@ test('reports the stopped nodes, not the node that waits for them', async () => 
   }
   await run.pass(30_000);
   const { said } = verdict(world);
-  expect(said).toContain('liveness n1 does not run');
+  expect(said).toContain('liveness n1 is not running');
   expect(said.filter((line) => line.startsWith('liveness n3'))).toEqual([]);
 });
 

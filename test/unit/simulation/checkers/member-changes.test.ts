@@ -206,7 +206,7 @@ describe('changes that the model itself would refuse', () => {
     const added = event({ kind: 'addLearner', memberId, atMs: atMs - 2_000 });
     const learner = { votersBefore: votersBefore.filter((id) => id !== 'f00d'), memberId };
     const removed = event(learner);
-    expect(judged(added, removed)).toEqual(['S13 the learner had 2000 ms to catch up']);
+    expect(judged(added, removed)).toEqual(['S13 the learner had only 2000 ms to catch up']);
     expect(judged({ ...added, atMs: atMs - calmDraft.learnerTimeoutMs }, removed)).toEqual([]);
     expect(judged({ ...added, memberId: 'f00d' }, event({ ...learner, memberId: 'f00d' }))).toEqual(
       [],

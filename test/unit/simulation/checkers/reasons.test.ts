@@ -14,7 +14,7 @@ beforeAll(async () => {
   const { world } = await settledWorld();
   const { life: alive } = machineAt(world, 0);
   const last = alive?.entries.at(-1);
-  if (alive === null || last === undefined) throw new Error('n1 does not run');
+  if (alive === null || last === undefined) throw new Error('n1 is not running');
   [life, entry] = [alive, last];
 });
 

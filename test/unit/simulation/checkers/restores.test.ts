@@ -149,7 +149,7 @@ describe('the restored data', () => {
 
 describe('agreeing to a plan', () => {
   const restore = 'S1 n1 agreed to restore one, although the backup store was';
-  const anew = 'S1 n1 agreed to a new cluster, although the backup store was';
+  const anew = 'S1 n1 agreed to create a new cluster, although the backup store was';
   test.each<[Fact | null, readonly string[]]>([
     [null, [`${restore} null`, `${anew} null`]],
     ['unreadable', [`${restore} unreadable`, `${anew} unreadable`]],
