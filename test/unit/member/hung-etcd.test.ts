@@ -78,7 +78,7 @@ test('a suspended etcd is killed immediately, and a hung one gets a grace period
   expect(stopped.stopped).toEqual([{ graceMs: 0, hang: halted }]);
   const hung = await endedOn({ signs: { condition: 'other', responds: false, serves: false } });
   expect(hung.stopped).toEqual([
-    { graceMs: 5_000, hang: expect.stringContaining('answered nothing') },
+    { graceMs: 5_000, hang: expect.stringContaining('did not respond on any port') },
   ]);
 });
 

@@ -89,7 +89,7 @@ test('commands report why a node exited, until it is started again', async () =>
   await ending(new E2dError('The data is of another machine.', { code: 'E2D_REFUSED' }));
   await expect(ask()).rejects.toMatchObject({
     code: 'E2D_NOT_RUNNING',
-    message: expect.stringMatching(/: it ended \ds ago\. The data is of another machine\.$/),
+    message: expect.stringMatching(/: it exited \ds ago\. The data is of another machine\.$/),
     remedy: expect.stringMatching(/^Start the node with .*\. Start it again with /),
   });
   await ending(null);

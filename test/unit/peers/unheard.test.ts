@@ -95,8 +95,8 @@ test('a failing --peer-discovery source emits an event when it fails and when it
   const changed = { type: 'gossip.changed', atMs: 0, peers: [] };
   expect(events).toEqual([{ ...changed, undiscovered: problems }, changed]);
   expect(events.map(describeEvent)).toEqual([
-    `Gossip shows no other node. ${problems[0]}`,
-    'Gossip shows no other node.',
+    `Gossip shows no peers. ${problems[0]}`,
+    'Gossip shows no peers.',
   ]);
 });
 

@@ -49,7 +49,7 @@ describe('the state directory', () => {
       ),
     });
     expect(await modeOf(stateDir)).toBe(0o755);
-    await expect(refuseForeignDirectory('data', stateDir)).rejects.toThrow('The data dir');
+    await expect(refuseForeignDirectory('data', stateDir)).rejects.toThrow('The data directory');
     await refuseForeignDirectory('data', join(folder, 'nowhere'));
   });
 

@@ -161,7 +161,7 @@ describe('a data directory that does not belong to a member', () => {
   test.each<[string, RegExp, () => void]>([
     [
       'foreign files',
-      /holds a\.txt, b\.txt, c\.txt and 1 more/,
+      /contains a\.txt, b\.txt, c\.txt and 1 more/,
       () => 'abcd'.split('').forEach((name) => void put(`${name}.txt`)),
     ],
     ['a v2 proxy', /proxy/, () => put('proxy/cluster')],

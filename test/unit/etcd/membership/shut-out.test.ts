@@ -6,11 +6,11 @@ import { status } from '../../../support/builders.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
 
 test.each<[string, EtcdEndpoint['usersMark'], string, string | null]>([
-  ['etcd demands nobody', async () => '1', 'corrupt', null],
-  ['etcd before 3.5 does not tell', async () => null, 'corrupt', null],
-  ['etcd demands users', async () => '5 on', 'corrupt', 'requires authentication'],
+  ['authentication is off', async () => '1', 'corrupt', null],
+  ['etcd before 3.5 does not report it', async () => null, 'corrupt', null],
+  ['authentication is on', async () => '5 on', 'corrupt', 'requires authentication'],
   [
-    'etcd tells root alone that it does',
+    'etcd lets only root ask',
     () => Promise.reject(new EtcdFault('permission', 'permission denied')),
     'corrupt',
     'requires authentication',

@@ -17,13 +17,13 @@ const nameless = member('', { id: 'mx', learner: true });
 test.each([
   [{ type: 'xstate.init' }, 'node started'],
   [{ type: 'timer.planRetry' }, 'timer planRetry expired'],
-  [done('prepare', { identity: {} }), 'prepare came back'],
-  [done('promote', { kind: 'done', memberId: 'ma' }), 'promote came back: done'],
-  [done('promote', { kind: 'busy', holder: 'b' }), 'promote came back: busy, b holds the lock'],
-  [done('promote', { kind: 'failed', fault }), 'promote came back: nobody is there'],
+  [done('prepare', { identity: {} }), 'prepare finished'],
+  [done('promote', { kind: 'done', memberId: 'ma' }), 'promote finished: done'],
+  [done('promote', { kind: 'busy', holder: 'b' }), 'promote finished: busy, b holds the lock'],
+  [done('promote', { kind: 'failed', fault }), 'promote finished: nobody is there'],
   [
     done('remove', { kind: 'refused', refusal: { rule: 'S14', sentence: 'three went already' } }),
-    'remove came back: refused by S14 (three went already)',
+    'remove finished: refused by S14 (three went already)',
   ],
   [{ type: 'xstate.error.actor.prepare', error: fault }, 'prepare failed: nobody is there'],
   [{ type: 'xstate.error.actor.prepare', error: 7 }, 'prepare failed: unknown cause'],

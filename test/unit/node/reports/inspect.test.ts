@@ -196,7 +196,7 @@ describe('the recent steps', () => {
     expect(recent[1]).toMatchObject({
       from: 'preparing',
       decision: { kind: 'act', rule: 'S9' },
-      summary: 'prepare came back',
+      summary: 'prepare finished',
     });
     expect(recent[1]?.effects).toContainEqual({
       id: 'launchEtcd',

@@ -18,7 +18,7 @@ const inputs = {
 };
 const serving = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
 const renewal = { due: ['server'], rotation: null, inFiles: 'same', inEtcd: 'same' } as const;
-const well = 'nothing: all is as it should be';
+const well = 'nothing to do';
 
 interface Scene {
   readonly members?: readonly Member[];
