@@ -4,7 +4,7 @@ import type { Node } from './step.ts';
 
 const snapshotName = String.raw`\d{4}-\d\d-\d\dT[\w:-]+(?:@\d+)?`;
 const suggestion = new RegExp(
-  `(?:--source|e2d restore|Use(?: snapshot)?|use(?: snapshot)?|does restore is) (${snapshotName})|--to-revision (\\d+)`,
+  `(?:--source|e2d restore|Use(?: snapshot)?|Or use(?: snapshot)?|restore point is) (${snapshotName})|--to-revision (\\d+)`,
   'g',
 );
 
