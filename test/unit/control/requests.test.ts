@@ -27,16 +27,16 @@ async function ask(line: string, caller: Caller = { kind: 'local' }) {
 const order = { kind: 'goBack', snapshotId: 's', lineage: null };
 
 test.each([
-  ['no JSON', 'secret-token {'],
-  ['a method that steers a terminal', JSON.stringify({ method: steering })],
-  ['a method that is long', JSON.stringify({ method: 'x'.repeat(60_000) })],
-  ['a method that fails with a long text', '{"method":"fail"}'],
+  ['invalid JSON', 'secret-token {'],
+  ['terminal control characters in its method', JSON.stringify({ method: steering })],
+  ['a very long method', JSON.stringify({ method: 'x'.repeat(60_000) })],
+  ['a method that fails with a long message', '{"method":"fail"}'],
   [
-    'an order of a name that steers a terminal',
+    'terminal control characters in a snapshot ID',
     JSON.stringify({ method: 'restore', order: { ...order, snapshotId: steering } }),
   ],
   [
-    'an order of a long name',
+    'a very long lineage',
     JSON.stringify({ method: 'restore', order: { ...order, lineage: 'x'.repeat(60_000) } }),
   ],
 ])('a request with %s is refused in one short line that does not echo it', async (_, line) => {

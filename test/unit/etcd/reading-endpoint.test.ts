@@ -49,7 +49,11 @@ test('an attempted write is reported, even if the caller ignores the error', asy
 test.each([
   ['reads', { success: [{ kind: 'get', key: 'a' }] }, true],
   ['writes', { success: [{ kind: 'put', key: 'a', value: '' }] }, false],
-  ['deletes otherwise', { success: [], failure: [{ kind: 'delete', key: 'a' }] }, false],
+  [
+    'deletes in its failure branch',
+    { success: [], failure: [{ kind: 'delete', key: 'a' }] },
+    false,
+  ],
 ] as const)('a transaction that %s', async (_, operations, isLetThrough) => {
   const { reached, endpoint } = reading();
   const { transact } = endpoint as unknown as EtcdEndpoint;

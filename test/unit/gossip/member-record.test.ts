@@ -136,11 +136,11 @@ describe('an alive message about another node', () => {
 describe('an alive message is malformed with', () => {
   test.each([
     ['an empty name', { node: '' }],
-    ['an endless name', { node: 'x'.repeat(513) }],
+    ['an overlong name', { node: 'x'.repeat(513) }],
     ['too much metadata', { meta: new Uint8Array(513) }],
     ['no address', { addr: new Uint8Array(0) }],
-    ['an address of another length', { addr: new Uint8Array(5) }],
-    ['versions of another length', { vsn: new Uint8Array(5) }],
+    ['an address of the wrong length', { addr: new Uint8Array(5) }],
+    ['versions of the wrong length', { vsn: new Uint8Array(5) }],
   ])('%s', (_what, changes) => {
     expect(malformation(alive(changes))).toBeTypeOf('string');
   });

@@ -87,10 +87,14 @@ describe('what is no event log is said to be none:', () => {
     ['bytes', new Uint8Array([0xff, 0xfe, 0, 10]), 'its first line is not valid UTF-8'],
     ['a JSON log', '{"level":"info"}\n', 'its first line does not contain "format":"e2d-events"'],
     ['a list', '[1]\n', 'its first line does not contain "format":"e2d-events"'],
-    ['a word', '"e2d-events"', 'its first line does not contain "format":"e2d-events"'],
-    ['a trap', '{"problem":"x","kind":"y"}\n', 'its first line does not contain "format":"e2d-events"'],
+    ['a JSON string', '"e2d-events"', 'its first line does not contain "format":"e2d-events"'],
+    [
+      'an object that looks like a decoding error',
+      '{"problem":"x","kind":"y"}\n',
+      'its first line does not contain "format":"e2d-events"',
+    ],
     ['a blob', 'x'.repeat(2_000), 'its first line is longer than 1000 bytes'],
-    ['packed text', gzipSync('hello\n'), 'its first line is not valid JSON'],
+    ['compressed text', gzipSync('hello\n'), 'its first line is not valid JSON'],
   ])('%s', async (_, text, problem) => {
     expect(await problemOf(read(text, { maxLineBytes: 1_000 }))).toBe(
       `${stateDirOwnerError} ${problem}.`,
@@ -116,12 +120,12 @@ describe('what an event log must not hold is named by its line:', () => {
       'line 3 is invalid at effects: Invalid input',
     ],
     [
-      'a time before all time',
+      'a negative time',
       replaced(3, '{"seq":2,"atMs":-1,"again":1}'),
       'line 3 is invalid at atMs: Too small',
     ],
     [
-      'a repeat of nothing',
+      'a repeat of a missing entry',
       replaced(3, '{"seq":2,"atMs":1,"again":99}'),
       'line 3 repeats entry 99, which is missing',
     ],
@@ -131,7 +135,7 @@ describe('what an event log must not hold is named by its line:', () => {
       'line 7 is the header of another segment',
     ],
     [
-      'a header of ours that lacks a part',
+      'an incomplete header',
       async () => '{"format":"e2d-events","version":1}\n',
       'its first line is invalid at run',
     ],

@@ -122,7 +122,9 @@ describe('a disk that is full', () => {
     for (const file of await recording.files()) await rm(join(recording.folder, file));
     recording.nowMs += 30_000;
     recording.probe(901);
-    const ofRecording = recording.told.filter((sentence) => /^(Cannot write|Writing to) the event log/.test(sentence));
+    const ofRecording = recording.told.filter((sentence) =>
+      /^(Cannot write|Writing to) the event log/.test(sentence),
+    );
     expect(ofRecording).toEqual([lost('no space left on device'), recovered]);
     expect(await seqsIn(recording.folder)).toEqual([recording.last.seq]);
   });

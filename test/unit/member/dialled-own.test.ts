@@ -4,8 +4,8 @@ import { localDialOverrides } from '../../../src/member/dialled-own.ts';
 const name = 'http://db1:2379';
 
 test.each([
-  ['at the address at which it listens', name, ['http://10.0.0.5:2379', 'http://127.0.0.1:2379']],
-  ['of the scheme that clients use', name, ['https://10.0.0.9:2379', 'http://10.0.0.5:2379']],
+  ['at its listen address', name, ['http://10.0.0.5:2379', 'http://127.0.0.1:2379']],
+  ['with the scheme that clients use', name, ['https://10.0.0.9:2379', 'http://10.0.0.5:2379']],
 ])('S22: a local etcd that advertises a name is dialled %s', (_, clientAdvertise, clientListen) => {
   const dialled = localDialOverrides({ clientAdvertise, clientListen });
   expect([...dialled]).toEqual([[name, 'http://10.0.0.5:2379']]);

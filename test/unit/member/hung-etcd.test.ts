@@ -84,27 +84,27 @@ test('a suspended etcd is killed immediately, and a hung one gets a grace period
 
 test.each<[string, Scene, string | null]>([
   [
-    'it answers again',
+    'it responds again',
     { signs: { condition: 'stopped', responds: false, serves: false }, answers: true },
     null,
   ],
   [
-    'a debugger holds it',
+    'a debugger is attached',
     { signs: { condition: 'traced', responds: false, serves: false } },
     'a debugger',
   ],
   [
-    'it waits for a disk',
+    'it is blocked on a disk',
     { signs: { condition: 'disk', responds: false, serves: false } },
     'blocked on an unresponsive disk',
   ],
   [
-    'nobody knows where it listens',
+    'its listen addresses are unknown',
     { signs: { condition: 'other', responds: null, serves: false } },
     'listen addresses are unknown',
   ],
   [
-    'one of its ports answers',
+    'one of its ports responds',
     { signs: { condition: 'other', responds: true, serves: false } },
     'a firewall',
   ],
@@ -119,7 +119,7 @@ test.each<[string, Scene, string | null]>([
     'loading its data',
   ],
   [
-    'another member has its turn',
+    'another member holds the restart lock',
     { signs: { condition: 'other', responds: false, serves: false }, holder: 'node-b' },
     'node-b is changing or restarting',
   ],

@@ -65,7 +65,9 @@ describe('a manual restore that replaces a cluster', () => {
     const serving = peer('b', { status: 'running', data: 'readable', lineage: 'l1' });
     await expect(startBeside({ peers: [serving] })).rejects.toMatchObject({
       code: 'E2D_DATA_AT_STAKE',
-      message: expect.stringMatching(/^Refusing to start a second cluster .*, which b still serves/),
+      message: expect.stringMatching(
+        /^Refusing to start a second cluster .*, which b still serves/,
+      ),
     });
     expect(await startBeside({ peers: [{ ...serving, status: 'starting' }] })).toEqual(['launch']);
     expect(await startBeside({ peers: [{ ...serving, lineage: 'l2' }] })).toEqual(['launch']);

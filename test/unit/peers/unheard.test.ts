@@ -55,9 +55,9 @@ test('an address that becomes unreachable later is probed, and forgotten once it
 });
 
 test.each([
-  ['stays, to a node without a cluster', null, { clusterId: 'c' }, [[url]]],
-  ['stays, to a node that has lost another cluster', 'b', { clusterId: 'c' }, [[url]]],
-  ['is gone where it was of the cluster that this node has lost', 'c', null, []],
+  ['is still listed by a node without a cluster', null, { clusterId: 'c' }, [[url]]],
+  ['is still listed by a node that has lost another cluster', 'b', { clusterId: 'c' }, [[url]]],
+  ['is dropped if it belonged to the cluster that this node has lost', 'c', null, []],
 ])('S7: an etcd that stops responding %s', async (_, own, left, written) => {
   const node = asking({ own, clusterId: 'c' });
   node.silent.push('10.0.0.4:7980');

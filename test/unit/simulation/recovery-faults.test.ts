@@ -18,7 +18,7 @@ const restored = ['restored', 'restored', 'restored'];
 describe('a completely lost cluster', () => {
   test.each([
     ['with its identities', 0.9],
-    ['and forgotten', 0.1],
+    ['without its identities', 0.1],
   ])('%s is restored from its backup store', async (_, strength) => {
     const { run } = await securedWorld();
     const end = inject(run.world, faultOf('total-loss', { strength }));

@@ -6,7 +6,10 @@ describe('the report of a failing seed', () => {
   const failed = scriptedResult({
     seed: 41,
     size: 5,
-    violations: [broken('S11', 'member 1a: it was removed while healthy'), broken('liveness', 'n2 hangs')],
+    violations: [
+      broken('S11', 'member 1a: it was removed while healthy'),
+      broken('liveness', 'n2 hangs'),
+    ],
     tail: ['   1.000s n1 one', '   2.000s n2 two'],
   });
 

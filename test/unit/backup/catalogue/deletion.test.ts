@@ -42,7 +42,11 @@ describe('deleting a snapshot by name', () => {
 
   test.each([
     ['the newest', newest, /Newest snapshot of its lineage\./],
-    ['the newest that was proven', proven, /Newest restore-tested snapshot of its lineage\./],
+    [
+      'the newest restore-tested snapshot',
+      proven,
+      /Newest restore-tested snapshot of its lineage\./,
+    ],
     ['the only one of another lineage', ofFir, /Newest snapshot of its lineage\./],
   ])('keeps %s unless forced', (_, one, said) => {
     expect(() => check([plain, one])).toThrow(said);

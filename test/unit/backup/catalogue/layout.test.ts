@@ -115,7 +115,7 @@ describe('_etcd_backup.meta', () => {
       { etcdVersion: '3.2.24', takenAtSeconds: 0, clusterSpec: null },
     ],
     [
-      'with nulls for what is not there',
+      'with nulls for missing fields',
       { etcdVersion: null, timestamp: null, clusterSpec: null },
       { etcdVersion: '', takenAtSeconds: 0, clusterSpec: null },
     ],

@@ -224,8 +224,8 @@ describe('an unfinished upload', () => {
 
   test.each([
     ['is younger', young, {}],
-    ['is going on', old, { inProgress: new Set([old.id]) }],
-    ['is of another lineage', old, { lineage: 'fir' }],
+    ['is in progress', old, { inProgress: new Set([old.id]) }],
+    ['belongs to another lineage', old, { lineage: 'fir' }],
   ])('is kept when it %s', async (_, record, given) => {
     const store = cutOff(record, fill(newest, ...since));
     const before = store.keys;

@@ -68,8 +68,8 @@ describe('a listing', () => {
   });
 
   test.each([
-    ['the name, if it tells', '2019-05-07T18:28:01Z-000977', '2019-05-07T18:28:01Z'],
-    ['the meta, if the name does not tell', 'before-the-move', '2019-06-19T18:30:18Z'],
+    ['the name, if it contains a timestamp', '2019-05-07T18:28:01Z-000977', '2019-05-07T18:28:01Z'],
+    ['the metadata, if the name has no timestamp', 'before-the-move', '2019-06-19T18:30:18Z'],
   ])('takes the time of a foreign snapshot from %s', async (_, name, takenAt) => {
     const store = new MemoryStore({
       [`${name}/etcd.backup.gz`]: 'gzip',
@@ -183,19 +183,19 @@ describe('an unusable snapshot is skipped with a message', () => {
     ['not JSON', recordKey(id), '{', 'its e2d.json is not valid JSON.'],
     ['not an object', recordKey(id), '7', 'its e2d.json does not match what e2d writes ('],
     [
-      'of a later version',
+      'from a later version',
       recordKey(id),
       JSON.stringify({ ...record, version: 2 }),
       'its e2d.json has version 2, which this e2d does not support.',
     ],
     [
-      'with a value that cannot be',
+      'invalid in one field',
       recordKey(id),
       JSON.stringify({ ...record, revision: -1 }),
       'its e2d.json does not match what e2d writes (revision: ',
     ],
     [
-      'of another snapshot',
+      'for another snapshot',
       recordKey(id),
       JSON.stringify(other),
       `its e2d.json belongs to snapshot "${other.id}".`,
@@ -212,7 +212,7 @@ describe('an unusable snapshot is skipped with a message', () => {
 
   test.each([
     ['S1: a later e2d wrote its record', { version: 2, format: 'new' }, 1],
-    ['its record is of this version, and malformed', { version: 1 }, 0],
+    ['its record has the current version but is malformed', { version: 1 }, 0],
   ])('and may cast doubt on an older one when %s', async (_, content, doubts) => {
     const older = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 50 });
     const store = new MemoryStore({ ...objectsOf(older), ...objectsOf(record) });
@@ -259,7 +259,7 @@ describe('an unusable snapshot is skipped with a message', () => {
 
   test.each([
     ['whole', false],
-    ['cut short, as while it is copied', true],
+    ['truncated, as during a copy', true],
   ])(
     'S1: if it was the newest one seen and is now incomplete (here: %s)',
     async (_, isKnownSnapshotMissing) => {

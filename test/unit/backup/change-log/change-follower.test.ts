@@ -86,7 +86,7 @@ async function follow(...watches: (readonly WatchAnswer[])[]) {
 
 test.each<[string, WatchAnswer[][], object]>([
   [
-    'goes on behind what has come, after reading it once more',
+    'resumes after the last received revision, and reads that one again',
     [
       [told([]), told([11, 12])],
       [told([]), told([11, 12]), told([13])],
@@ -94,7 +94,7 @@ test.each<[string, WatchAnswer[][], object]>([
     { asked: [11, 11], segments: ['11-12', '13-13'], ended: [null, null] },
   ],
   [
-    'forgets a part of a revision that did not come whole',
+    'discards an incomplete revision',
     [
       [told([]), told([11, 12, 12], { isPartial: true })],
       [told([]), told([11, 12])],
@@ -102,12 +102,12 @@ test.each<[string, WatchAnswer[][], object]>([
     { asked: [11, 11], segments: ['11-12'], ended: [null, null] },
   ],
   [
-    'forgets a part of a revision also when it is stopped just before the rest',
+    'discards an incomplete revision when it is stopped just before the rest arrives',
     [[told([]), told([11, 12], { isPartial: true }), { ...told([]), events: [leased] }]],
     { segments: [] },
   ],
   [
-    'asks again for a lease that was told in a segment which it has given up',
+    'looks up a lease again if it was recorded in a discarded segment',
     [
       [told([]), told([11]), { ...held, isPartial: true }],
       [told([]), told([11]), held],
@@ -115,12 +115,12 @@ test.each<[string, WatchAnswer[][], object]>([
     { leases: ['8', '8'], segments: ['11-12'] },
   ],
   [
-    'ends at a revision without a change: one was missed',
+    'stops when a revision is skipped',
     [[told([]), told([11, 13])]],
     { segments: ['11-11'], ended: ['revision 13 came after 11: changes were missed'] },
   ],
   [
-    'ends where etcd has another past',
+    'stops when the history in etcd differs',
     [
       [told([]), told([11, 12])],
       [told([]), told([11, 11, 12, 13])],

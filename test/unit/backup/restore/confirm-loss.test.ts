@@ -48,19 +48,22 @@ async function confirm({
 }
 
 test.each<[string, Etcd]>([
-  ['answers, and knows no leader', { leader: null }],
-  ['was started, and serves its peers only', { hasServed: false }],
+  ['responds but has no leader', { leader: null }],
+  ['has started but serves only its peers', { hasServed: false }],
   ['does not run', { pid: null, hasServed: false, signs: hung }],
 ])('S15: quorum is lost if the local etcd %s', async (_, etcd) => {
   expect(await confirm(etcd)).toEqual({ outcome: 'lost', looks: 1 });
 });
 
 test.each<[string, Etcd]>([
-  ['does not answer any more', {}],
-  ['names a leader that does not answer', { leader: 'mb' }],
-  ['may be reading its data', { hasServed: false, signs: hung }],
+  ['has stopped responding', {}],
+  ['reports an unreachable leader', { leader: 'mb' }],
+  ['may still be loading its data', { hasServed: false, signs: hung }],
   ['was adopted, behind a firewall', { hasServed: false, signs: { ...running, serves: null } }],
-  ['was adopted, and refuses only us', { hasServed: false, signs: { ...running, serves: true } }],
+  [
+    'was adopted and rejects only this node',
+    { hasServed: false, signs: { ...running, serves: true } },
+  ],
 ])('S1: no loss is confirmed by an etcd that %s', async (_, etcd) => {
   const { outcome, looks } = await confirm(etcd);
   expect(outcome).toMatch(/^E2D_RESTORE_REFUSED: .* has not confirmed that quorum is lost/);
@@ -88,14 +91,14 @@ describe('a member of a lost cluster', () => {
   test.each([
     ['answers', async () => ({ memberId: 'm9' })],
     ['does not trust this node', refusing('unavailable', 'unable to verify the certificate')],
-    ['answers its users only', refusing('unauthenticated', 'no user')],
+    ['requires authentication', refusing('unauthenticated', 'no user')],
   ])('S2: counts as present if it %s', async (_, status) => {
     await expect(look(status)).rejects.toMatchObject({ code: 'E2D_DATA_AT_STAKE' });
   });
 
   test.each([
     ['nobody answers', refusing('unavailable', 'no connection')],
-    ['another one has its address', async () => ({ memberId: 'm1' })],
+    ['another member has its address', async () => ({ memberId: 'm1' })],
   ])('counts as absent if %s', async (_, status) => {
     await expect(look(status)).resolves.toBeNull();
   });

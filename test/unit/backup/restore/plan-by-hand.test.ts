@@ -20,7 +20,7 @@ test('the plan is the same on every node, regardless of member order', () => {
 test.each([
   ['token', { token: 'other', members, snapshot }],
   ['content', { token: 'token', members, snapshot: { ...snapshot, sha256: 'b'.repeat(64) } }],
-  ['rise of revisions', { token: 'token', members, snapshot: { ...snapshot, jumps: 0 } }],
+  ['revision bump', { token: 'token', members, snapshot: { ...snapshot, jumps: 0 } }],
   ['members', { token: 'token', members: members.slice(1), snapshot }],
 ])('a different %s gives a different cluster', (_, request) => {
   expect(handPlan(request).id).not.toBe(plan.id);

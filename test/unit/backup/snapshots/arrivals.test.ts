@@ -18,7 +18,7 @@ function told(looks: readonly (readonly [atMinute: number, revision: number, new
 
 test.each<[string, Parameters<typeof told>[0], boolean]>([
   [
-    'each has come in time',
+    'every snapshot arrived on time',
     [
       [0, 5, 4],
       [2, 9, 8],
@@ -27,7 +27,7 @@ test.each<[string, Parameters<typeof told>[0], boolean]>([
     false,
   ],
   [
-    'nothing was written for hours, and then something',
+    'the first write follows hours without writes',
     [
       [0, 5, 5],
       [300, 5, 5],
@@ -36,7 +36,7 @@ test.each<[string, Parameters<typeof told>[0], boolean]>([
     false,
   ],
   [
-    'the cluster writes on, and none comes',
+    'writes continue but no snapshot arrives',
     [
       [0, 6, 5],
       [1, 7, 5],
@@ -45,7 +45,7 @@ test.each<[string, Parameters<typeof told>[0], boolean]>([
     true,
   ],
   [
-    'there never was one',
+    'no snapshot was ever taken',
     [
       [0, 6, 0],
       [4, 9, 0],
@@ -53,7 +53,7 @@ test.each<[string, Parameters<typeof told>[0], boolean]>([
     true,
   ],
   [
-    'one came after all',
+    'a late snapshot has arrived',
     [
       [0, 6, 5],
       [4, 9, 5],

@@ -53,10 +53,10 @@ function given(expiresInMs: number | null) {
 }
 
 test.each([
-  ['without an expiry serve for five minutes', null, [0, 4, 6], ['1', '1', '2']],
+  ['without an expiry are cached for five minutes', null, [0, 4, 6], ['1', '1', '2']],
   ['are replaced before they expire', 60 * minuteMs, [0, 54, 56], ['1', '1', '2']],
   [
-    'long expired, by a clock that is ahead, serve for a minute',
+    'that look expired because the clock is ahead are cached for a minute',
     -1e10,
     [0, 0.5, 2],
     ['1', '1', '2'],

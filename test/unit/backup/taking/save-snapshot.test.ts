@@ -221,8 +221,8 @@ describe('a rollback is detected by comparing with the newest snapshot of the li
     ['goes on', { revision: 12_000, raftTerm: 2, raftIndex: 60 }, 4],
     ['rests', now, 4],
     ['is at a lower revision', { ...now, revision: 12_346 }, 5],
-    ['has passed its revision, in fewer terms', { ...now, revision: 9, raftTerm: 4 }, 5],
-    ['has passed its revision, in fewer entries', { ...now, revision: 9, raftIndex: 78 }, 5],
+    ['has a higher revision but a lower Raft term', { ...now, revision: 9, raftTerm: 4 }, 5],
+    ['has a higher revision but a lower Raft index', { ...now, revision: 9, raftIndex: 78 }, 5],
   ])('when the cluster %s', async (_, before, ordinal) => {
     const newest = buildEntry({ ...before, ordinal: 4 });
     const ordinalWith = async (isInDoubt: boolean) => {
@@ -313,9 +313,9 @@ describe('a snapshot that fails', () => {
   });
 
   test.each([
-    ['is cut short', [content.subarray(0, 4_000)]],
+    ['is truncated', [content.subarray(0, 4_000)]],
     ['does not match its own hash', [content.subarray(0, -1), Buffer.of(0)]],
-    ['comes to nothing', []],
+    ['is empty', []],
   ])('because etcd’s stream %s is removed', async (_, pieces) => {
     const memory = new MemoryStore();
     const { source } = scriptedSource(pieces);
@@ -372,8 +372,8 @@ function sha256(bytes: Uint8Array): string {
 
 describe('S19: a backup store that blocks etcd', () => {
   test.each([
-    ['etcd answers nobody', true, 15_000, 'etcd is unresponsive until the transfer ends'],
-    ['it hardly takes anything', false, 601_000, 'only 0 MiB was written in ten minutes'],
+    ['etcd is unresponsive', true, 15_000, 'etcd is unresponsive until the transfer ends'],
+    ['the upload has almost stalled', false, 601_000, 'only 0 MiB was written in ten minutes'],
   ])('causes the snapshot to be aborted once %s', async (_, isSilent, afterMs, why) => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     onTestFinished(() => void vi.useRealTimers());

@@ -18,7 +18,7 @@ test.each([2n ** 32n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 63n), -1n])(
 );
 
 test.each([
-  ['a cut-off number', '28808080'],
+  ['a truncated number', '28808080'],
   ['an endless number', `28${'80'.repeat(100)}`],
   ['a field longer than its message', '32ffffffff0f00'],
   ['a field longer than its parent', '5a0212050a03616263'],

@@ -30,7 +30,7 @@ test('reads from and writes to the node’s own etcd', async () => {
 test.each([
   ['another member', { memberId: 'mb', clusterId: 'c1' }, 'wrong-member'],
   ['another cluster', { memberId: 'ma', clusterId: 'c2' }, 'wrong-member'],
-  ['anybody while ours does not run', null, 'unavailable'],
+  ['any etcd while ours is not running', null, 'unavailable'],
 ])('S22: nothing is written to %s at our address', async (_, owner, code) => {
   const { own, written } = serving(owner);
   await expect(own.put('k', 'v')).rejects.toMatchObject({ code });

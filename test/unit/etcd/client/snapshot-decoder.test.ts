@@ -47,10 +47,10 @@ describe('the snapshot message decoder', () => {
   test.each([
     ['a compressed message', '01000000020a00'],
     ['a field longer than its message', '00000000021a05'],
-    ['a number that the message cuts', '00000000021080'],
+    ['a truncated number', '00000000021080'],
     ['a tag without its value', '000000000110'],
-    ['a group, which protobuf dropped', '00000000010b'],
-    ['a number without an end', '000000000c10ffffffffffffffffffffff'],
+    ['a deprecated protobuf group', '00000000010b'],
+    ['an unterminated number', '000000000c10ffffffffffffffffffffff'],
   ])('refuses %s', (_, hex) => {
     const refusal = expect.objectContaining({ code: 'unexpected-answer' });
     expect(() => decode(Buffer.from(hex, 'hex'))).toThrow(refusal);

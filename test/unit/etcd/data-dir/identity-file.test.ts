@@ -82,7 +82,7 @@ describe('a damaged file is an error, never a new node', () => {
     ['cut short', full.slice(0, 80)],
     ['not an object', '[]'],
     ['without a node id', full.replace('"nodeId":"node-1",', '')],
-    ['with a member id that is none', full.replace('8e9e05c52164694d', '8E9E 0x')],
+    ['with an invalid member id', full.replace('8e9e05c52164694d', '8E9E 0x')],
     ['with an unknown stage', full.replace('acknowledged', 'maybe')],
   ])('%s', async (_, content) => {
     mkdirSync(dir, { recursive: true });

@@ -142,7 +142,7 @@ describe('readable data', () => {
 
   test.each<[string, () => void]>([
     ['an empty next log file', () => put('member/wal/0000000000000001-0000000000000009.wal')],
-    ['a database of noise', () => put(db, Buffer.alloc(40_000, 7))],
+    ['a database full of garbage', () => put(db, Buffer.alloc(40_000, 7))],
     ['no database', () => rmSync(join(dir, db))],
     ['a log of zeros', () => put(firstWal, Buffer.alloc(4096))],
     ['an empty log', () => put(firstWal)],
@@ -176,8 +176,8 @@ describe('a data directory that does not belong to a member', () => {
 });
 
 test.each<[string, () => void]>([
-  ['an empty folder', () => mkdirSync(join(dir, 'member/wal'), { recursive: true })],
-  ['a link that leads nowhere', () => symlinkSync('/nowhere/wal', join(dir, 'member/wal'))],
+  ['an empty directory', () => mkdirSync(join(dir, 'member/wal'), { recursive: true })],
+  ['a dangling symlink', () => symlinkSync('/nowhere/wal', join(dir, 'member/wal'))],
 ])('S1: waits for a WAL that may be on a separate disk: %s', async (_, make) => {
   put(db, usedDatabase);
   make();

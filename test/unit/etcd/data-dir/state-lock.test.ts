@@ -86,8 +86,8 @@ test('exactly one of many concurrent callers gets the lock', async () => {
 
 describe('a stale lock is taken over', () => {
   test.each([
-    ['of a process that has ended', { pid: 2 ** 22 + 1 }],
-    ['of an earlier process with the same number', { startTime: '1' }],
+    ['of a process that has exited', { pid: 2 ** 22 + 1 }],
+    ['of an earlier process with the same PID', { startTime: '1' }],
     ['of an earlier boot', { bootId: 'earlier' }],
   ])('%s', async (_, change) => {
     await acquireStateLock(dir);

@@ -32,16 +32,16 @@ const second = `${'0'.repeat(15)}1-${'0'.repeat(15)}8.wal`;
 
 test.each([
   ['ends with its last entry', { [first]: [checksum, entryAt(1), entryAt(2), state] }, 2],
-  ['has taken entries back', { [first]: [checksum, entryAt(1), entryAt(2), entryAt(1)] }, 1],
+  ['has overwritten entries', { [first]: [checksum, entryAt(1), entryAt(2), entryAt(1)] }, 1],
   ['begins with a snapshot', { [first]: [checksum, entryAt(2), snapshotAt(9)] }, 9],
-  ['goes on in another file', { [first]: [entryAt(7)], [second]: [checksum, entryAt(8)] }, 8],
+  ['continues in another file', { [first]: [entryAt(7)], [second]: [checksum, entryAt(8)] }, 8],
   [
-    'is taken back in the next file',
+    'is overwritten in the next file',
     { [first]: [entryAt(9)], [second]: [checksum, entryAt(8)] },
     8,
   ],
   ['has an empty last file', { [first]: [checksum, entryAt(7)], [second]: [] }, 7],
-  ['holds nothing', { [first]: [checksum] }, 0],
+  ['has no entries', { [first]: [checksum] }, 0],
 ])('a log that %s', async (_, files, last) => {
   expect(await readLogEnd(await logOf(files))).toMatchObject({ index: last });
 });

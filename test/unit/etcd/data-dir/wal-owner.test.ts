@@ -16,7 +16,7 @@ describe('the start of a WAL', () => {
   test.each([
     ['without metadata', Buffer.concat([checksum, Buffer.alloc(64)])],
     ['cut short', Buffer.concat([checksum, metadata]).subarray(0, 40)],
-    ['of nothing', Buffer.alloc(0)],
+    ['with no content', Buffer.alloc(0)],
   ])('%s has no owner', (_, head) => {
     expect(() => ownerIn(head)).toThrow('has no metadata record');
   });

@@ -31,7 +31,7 @@ test.each([
 test.each([
   ['takes the lock', async () => '1'],
   [
-    'can only see that nobody holds the lock, for the database is full',
+    'cannot take the free lock because the database is full',
     () => Promise.reject(new EtcdFault('no-space', 'database space exceeded')),
   ],
 ])('S14: a node that %s sees the pause', async (_, grantLease) => {

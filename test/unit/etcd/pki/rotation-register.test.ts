@@ -44,10 +44,10 @@ test('a rotation is read', async () => {
 test.each([
   ['another fingerprint', { ...to, fingerprint: from.fingerprint.replace(/^../, '00') }],
   ['two certificates', { ...to, certificate: to.certificate + from.certificate }],
-  ['a key behind it', { ...to, certificate: to.certificate + next.key }],
+  ['a key after its certificate', { ...to, certificate: to.certificate + next.key }],
   ['no certificate', { ...to, certificate: 'x' }],
-  ['a megabyte', { ...to, certificate: `${to.certificate}${' '.repeat(2 ** 20)}` }],
-  ['one of no authority', written(next.issue('leaf', ['127.0.0.1']).certificate)],
+  ['a megabyte of padding', { ...to, certificate: `${to.certificate}${' '.repeat(2 ** 20)}` }],
+  ['a leaf certificate', written(next.issue('leaf', ['127.0.0.1']).certificate)],
 ])('rejects a rotation to a CA with %s', async (_, authority) => {
   await expect(read({ ...rotation, new: authority })).rejects.toMatchObject({
     code: 'unexpected-answer',

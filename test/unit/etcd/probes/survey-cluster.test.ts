@@ -139,9 +139,14 @@ describe('one survey', () => {
   });
 
   test.each([
-    ['settles nothing', 'x', true, { kind: 'silent', candidate: 'c9' }],
-    ['settles it where it lists the seeker', 'a', true, { kind: 'answers', clusterId: 'c9' }],
-    ['settles it where the other serves nobody', 'x', false, { kind: 'answers', clusterId: 'c9' }],
+    ['is inconclusive', 'x', true, { kind: 'silent', candidate: 'c9' }],
+    ['is conclusive if it lists this node', 'a', true, { kind: 'answers', clusterId: 'c9' }],
+    [
+      'is conclusive if the other cluster is not serving',
+      'x',
+      false,
+      { kind: 'answers', clusterId: 'c9' },
+    ],
   ])(
     'S22: one response while another cluster is unreachable %s',
     async (_, name, serves, expected) => {

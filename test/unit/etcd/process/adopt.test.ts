@@ -121,7 +121,9 @@ describe('a running etcd', () => {
     expect(served).toMatchObject({
       kind: 'conflict',
       pid,
-      reason: expect.stringContaining('advertises http://127.0.0.1:2379, not http://127.0.0.1:22379'),
+      reason: expect.stringContaining(
+        'advertises http://127.0.0.1:2379, not http://127.0.0.1:22379',
+      ),
     });
   });
 

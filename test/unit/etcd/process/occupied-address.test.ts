@@ -20,10 +20,10 @@ async function whileTaken(
 }
 
 test.each([
-  ['the very address', '127.0.0.1', 'http://127.0.0.1'],
+  ['the same address', '127.0.0.1', 'http://127.0.0.1'],
   ['every IPv4 address', '0.0.0.0', 'http://127.0.0.1'],
   ['every address', '::', 'http://127.0.0.1'],
-  ['one that is wanted among all', '127.0.0.1', 'http://0.0.0.0'],
+  ['one address, when etcd needs all of them', '127.0.0.1', 'http://0.0.0.0'],
   ['an IPv6 address', '::1', 'http://[::1]'],
 ])('S22: an address is occupied by a listener on %s', (_, host, url) =>
   whileTaken(host, async (port) => {

@@ -28,7 +28,7 @@ describe('forms that Go accepts though it does not send them', () => {
     ['a longer array', '009701a178c000c0a17aa179'],
     ['bytes after the message', `0082${NODE}a178${SEQ}01ffff`],
     ['unknown fields of every type', unknownFields()],
-    ['a field named as a method', `0083a8${toHex(Buffer.from('toString'))}01${NODE}a178${SEQ}01`],
+    ['a field named like a method', `0083a8${toHex(Buffer.from('toString'))}01${NODE}a178${SEQ}01`],
     ['a source without a port', `0083${NODE}a178${SEQ}01aa536f7572636541646472a47f000001`],
     ['a field twice', `0083${NODE}a17a${NODE}a178${SEQ}01`],
   ])('%s', (_, hex) => {

@@ -22,7 +22,7 @@ const older = allowancesFor(0);
 const launch = (fields: object) => start({ launch: fields }, 'launchEtcd');
 
 test.each<Case>([
-  ['another order', [start(null), start(null, 'b')], [start(null, 'b'), start(null)]],
+  ['a different order', [start(null), start(null, 'b')], [start(null, 'b'), start(null)]],
   ['a reworded reason', [because('S1', 'old')], [because('S1', 'new')]],
   [
     'a reworded cause',

@@ -32,9 +32,9 @@ function doctored(run: RecordedRun, seq: number, changes: Partial<Entry>): Repla
 
 describe('a log of this version', () => {
   test.each([
-    ['of a whole life', wholeLife()],
+    ['of a full lifecycle', wholeLife()],
     ['of a removal', removalRun()],
-    ['of a node that only began', new RecordedRun()],
+    ['of a node that has only just started', new RecordedRun()],
   ])('%s replays the same', (_, run) => {
     const entries = run.entries.length;
     expect(replayRun(run.header, run.entries)).toEqual({ entries, divergence: null });

@@ -13,19 +13,23 @@ test.each<[string, Partial<StatusReport>, string]>([
   ['all voters are healthy', {}, 'well'],
   ['a voter is missing', { members: members.slice(1) }, 'degraded'],
   [
-    'one is silent',
+    'a voter is unhealthy',
     { members: [{ ...member, health: 'unhealthy' }, ...members.slice(1)] },
     'degraded',
   ],
-  ['one is no voter yet', { members: [...members, { ...member, learner: true }] }, 'degraded'],
   [
-    'the node waits',
+    'a member is still a learner',
+    { members: [...members, { ...member, learner: true }] },
+    'degraded',
+  ],
+  [
+    'the node is waiting',
     { waitingFor: { rule: 'S1', sentence: 'it waits', command: null } },
     'degraded',
   ],
   ['there is no quorum', { quorum: { state: 'lost', sinceMs: 5, witnesses: [] } }, 'down'],
-  ['etcd does not serve', { etcd: { ...well.etcd, state: 'starting' } }, 'down'],
-  ['no writes are taken', { etcd: { ...well.etcd, alarms: ['nospace'] } }, 'down'],
+  ['etcd is not serving', { etcd: { ...well.etcd, state: 'starting' } }, 'down'],
+  ['etcd rejects writes', { etcd: { ...well.etcd, alarms: ['nospace'] } }, 'down'],
 ])('health when %s', (_, changes, health) => {
   for (const warnings of [[], ['any warning']]) {
     const report = { ...well, ...changes, warnings };

@@ -54,7 +54,7 @@ describe('the next action in the status', () => {
 
   test.each<readonly [string, Scene, RegExp]>([
     [
-      'a node that waits for a person',
+      'a node that needs an operator',
       { peers: [peer('b', serving), peer('c', { ...serving, needsOperator: true })] },
       /an operator is needed on c\. Run "e2d status" there for details/,
     ],
@@ -64,12 +64,12 @@ describe('the next action in the status', () => {
       /an operator must start e2d on c, or give it this node's gossip key$/,
     ],
     [
-      'a member that does not answer, by its address where it has no name',
+      'an unreachable member, by its address if it has no name',
       { members: [member('a'), member('b'), member('c', { name: '' })], answering: ['a', 'b'] },
       /wait for etcd on http:\/\/c:2380 to respond\. e2d is running there and handling this/,
     ],
     [
-      'a member that is gone',
+      'a member that is down',
       { answering: ['a', 'b'], peers: [peer('b', { ...serving, unreachable: ['mc'] })] },
       /wait for c\. Start it, or start e2d on a new machine, which can replace it in 1m \(rule S11\)/,
     ],
@@ -79,22 +79,22 @@ describe('the next action in the status', () => {
       /wait for the learner c to catch up, then promote it\. It has 2m left/,
     ],
     [
-      'an empty seat',
+      'a missing member',
       { members: [member('a'), member('b')], peers: [peer('b', serving)] },
       /the cluster has 2 of its 3 members\. Start e2d on another machine/,
     ],
     [
-      'an empty seat, and a node that can take it',
+      'a missing member, and a node that can join',
       { members: [member('a'), member('b')] },
       /wait for c to join: the cluster has 2 of its 3 members/,
     ],
     [
-      'snapshots that fail elsewhere',
+      'failing snapshots on another node',
       { peers: [peer('b', serving), peer('c', { ...serving, snapshotsFail: true })] },
       /^an operator should check the warning: snapshots on c are failing\. Run "e2d status" there for the cause$/,
     ],
     [
-      'certificates that run out elsewhere',
+      'expiring certificates on another node',
       { peers: [peer('b', serving), peer('c', { ...serving, certificatesEnd: true })] },
       /^an operator should check the warning: certificates on c are expiring\. Run "e2d status" there/,
     ],
@@ -158,13 +158,13 @@ describe('the next action in the status', () => {
 
   test.each<readonly [string, readonly string[], (run: ChartRun) => ChartRun, RegExp]>([
     [
-      'a warning from anywhere',
+      'the first general warning',
       ['/pki/peer.crt runs out in 6 days', 'the clock is off'],
       (run) => run,
       /^an operator should check the warning: \/pki\/peer.crt runs out in 6 days$/,
     ],
     [
-      'certificates that are not as they should be',
+      'a failed certificate update',
       ['the clock is off'],
       (run) =>
         run
@@ -173,7 +173,7 @@ describe('the next action in the status', () => {
       /^an operator should check the warning: cannot update the certificates: /,
     ],
     [
-      'data that differs, before all else',
+      'corrupt data, ahead of all others',
       ['/pki/peer.crt runs out in 6 days'],
       (run) => run.send(probed({ alarms: ['corrupt'] })),
       /^an operator should check the warning: the data of one member differs from the others/,

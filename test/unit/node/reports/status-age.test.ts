@@ -52,8 +52,8 @@ test('S24: a removed member is not waited for, even if the list was read without
 });
 
 test.each([
-  ['goes on after a slow answer', 16_000, 12_000],
-  ['begins anew after a longer silence', 19_000, 19_000],
+  ['continues after a slow response', 16_000, 12_000],
+  ['restarts after a longer gap', 19_000, 19_000],
 ])('S1: a suspicion %s, and the gap itself is not evidence', (_, atMs, sinceMs) => {
   const run = healthyThree();
   const members = ['a', 'b', 'c'].map((name) => member(name));

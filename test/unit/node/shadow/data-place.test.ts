@@ -38,7 +38,7 @@ async function beside(dataDir: string) {
       return false;
     }
   };
-  await waitUntil(isNoted, { what: 'the place is noted', withinMs: 5_000 });
+  await waitUntil(isNoted, { what: 'the location of the data is recorded', withinMs: 5_000 });
   return { host, neighbour$, said, notes, noted };
 }
 
@@ -62,7 +62,7 @@ test('S1: data that another manager keeps elsewhere does not count as lost', asy
   const dataDir = folderIn(tmpdir());
   const { host, neighbour$, said } = await beside(dataDir);
   const sentence = `etcd is running, but its data is not in ${dataDir}: set --data-dir to the directory`;
-  await waitUntil(() => said.length > 0, { what: 'it warns', withinMs: 5_000 });
+  await waitUntil(() => said.length > 0, { what: 'the shadow logs a warning', withinMs: 5_000 });
   expect(said).toEqual([expect.stringContaining(sentence)]);
   expect(host.warnings()).toEqual([expect.stringContaining(sentence)]);
   neighbour$.next({ kind: 'gone' });

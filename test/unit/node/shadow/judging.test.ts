@@ -18,10 +18,20 @@ describe('a shadow’s identity', () => {
 
   test.each([
     ['the member that runs here', null, seen, { name: 'b', memberId: 'mb', requiredSize: 3 }],
-    ['that, in the place of an earlier one', known, seen, { memberId: 'mb', lineage: 'l1' }],
-    ['that, with nothing of another cluster', other, seen, { clusterId: 'c1', lineage: null }],
-    ['the one that it was, where none runs', known, null, { memberId: 'mold' }],
-    ['a new node, where none ever ran', null, null, { name: 'node-n1', memberId: null }],
+    [
+      'the running member, which replaces an earlier one',
+      known,
+      seen,
+      { memberId: 'mb', lineage: 'l1' },
+    ],
+    [
+      'the running member, without data from another cluster',
+      other,
+      seen,
+      { clusterId: 'c1', lineage: null },
+    ],
+    ['the previous member, if none is running', known, null, { memberId: 'mold' }],
+    ['a new node, if no member ever ran', null, null, { name: 'node-n1', memberId: null }],
   ])('is %s', (_, remembered, now, expected) => {
     expect(shadowIdentity(started, { remembered, seen: now }, () => 'n1')).toMatchObject(expected);
   });
@@ -39,8 +49,8 @@ describe('a membership change', () => {
     ['not removed', { kind: 'remove', memberId: 'mb', ground: gone }, [member('b')], null],
     ['caught up', { kind: 'remove', memberId: 'mb', ground: stale }, [member('b')], 'moot'],
     ['still a learner', promotion, [learner], null],
-    ['a voter by now', promotion, [member('b')], 'done'],
-    ['removed in the place of promoted', promotion, [member('a')], 'moot'],
+    ['now a voter', promotion, [member('b')], 'done'],
+    ['removed instead of promoted', promotion, [member('a')], 'moot'],
     ['listed elsewhere', move, [member('b', { peerUrls: ['http://d:2380'] })], 'done'],
     ['listed as before', move, [member('b')], null],
   ] as const)('is detected: %s', (_, change, members, expected) => {
@@ -77,10 +87,10 @@ describe('whether the chart is out of date', () => {
   });
 
   test.each([
-    ['looks after what runs', 7, answering('c1'), false],
-    ['waits, and nothing runs', null, { kind: 'gone' }, false],
-    ['waits, and somebody else did not', null, answering('c1'), true],
-    ['knows a cluster that has ended', 7, answering('c2'), true],
+    ['manages the running etcd', 7, answering('c1'), false],
+    ['is waiting, and no etcd is running', null, { kind: 'gone' }, false],
+    ['is waiting, but another tool has started etcd', null, answering('c1'), true],
+    ['remembers a cluster that was replaced', 7, answering('c2'), true],
   ] as const)('%s', (_, pid, neighbour, expected) => {
     expect(isLeftBehind(done(pid), neighbour)).toBe(expected);
   });

@@ -21,7 +21,7 @@ const reason = { kind: 'crashed', sentence: 'it crashed' } as const;
 
 test.each([
   ['before its start', new ChartRun().done('prepare', prepared({ identity: settled, data }))],
-  ['after its end', settledVoter().send({ type: 'etcd.exited', atMs: 0, reason })],
+  ['after etcd has exited', settledVoter().send({ type: 'etcd.exited', atMs: 0, reason })],
 ])('a shadow reports that it will not start a missing etcd, %s', (_, { snapshot }) => {
   const report = statusReport(snapshot, inputs);
   expect(report.etcd.state).toMatch(/launching|backingOff/);

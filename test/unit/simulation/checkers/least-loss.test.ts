@@ -48,8 +48,8 @@ test('rejects a worse source, even if the confirmation states its loss', async (
 });
 
 test.each([
-  ['names no loss', null],
-  ['names too few revisions', { from: 1, to: 1 }],
+  ['mentions no loss', null],
+  ['mentions too few revisions', { from: 1, to: 1 }],
 ])('rejects a confirmation that %s', async (_, loss) => {
   const { world, older, recover, verdict } = await damagedCluster();
   const happened = world.happened.bind(world);

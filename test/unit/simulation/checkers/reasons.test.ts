@@ -27,11 +27,11 @@ test('every effect in a forming cluster has a reason', async () => {
 test.each<[string, unknown]>([
   ['no input', undefined],
   ['no reason', { graceMs: 10 }],
-  ['a reason that is none', { reason: 'because' }],
+  ['a malformed reason', { reason: 'because' }],
   ['no rule', { reason: { sentence: reason.sentence } }],
   ['no sentence', { reason: { rule: 'S16' } }],
-  ['a rule that there is not', { reason: { ...reason, rule: 'S99' } }],
-  ['a sentence that says nothing', { reason: { ...reason, sentence: '-' } }],
+  ['an unknown rule', { reason: { ...reason, rule: 'S99' } }],
+  ['a meaningless sentence', { reason: { ...reason, sentence: '-' } }],
 ])('an effect with %s is reported', (_, input) => {
   const effect: StepEffect = { kind: 'start', id: 'stop', src: 'stopEtcd', input };
   const checker = new Reasons();
