@@ -129,7 +129,7 @@ export class EtcdProcess {
       / T /.test(await readFile(`${tasks}/${task}/stat`, 'latin1'));
     const allStopped = async () =>
       (await Promise.all((await readdir(tasks)).map(isStopped))).every(Boolean);
-    await waitUntil(allStopped, { what: `${this.name} stands still`, withinMs: 5_000, everyMs: 5 });
+    await waitUntil(allStopped, { what: `${this.name} is frozen`, withinMs: 5_000, everyMs: 5 });
   }
 
   resume(): void {

@@ -69,7 +69,7 @@ export class FloodedPool {
       this.#addresses.push(await gossip.start());
     }
     await waitUntil(() => this.nodes.every((node) => node.view().members.size === 3), {
-      what: 'all three know one another',
+      what: 'all three nodes know each other',
       withinMs: 10_000,
       everyMs: 5,
     });
@@ -158,7 +158,11 @@ export class FloodedPool {
     flooder.stdout.on('data', (text: Buffer) => {
       sent = Number(text.toString().trim().split('\n').at(-1));
     });
-    await waitUntil(() => sent > 0, { what: 'it floods', withinMs: 10_000, everyMs: 5 });
+    await waitUntil(() => sent > 0, {
+      what: 'the flood has started',
+      withinMs: 10_000,
+      everyMs: 5,
+    });
     return () => sent;
   }
 }

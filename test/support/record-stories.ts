@@ -137,7 +137,7 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
       const holdsIt = async () =>
         (await readdir(store, { recursive: true })).some((name) => revisionOf(name) >= told);
       await waitUntil(holdsIt, {
-        what: 'the store holds a snapshot of it',
+        what: 'the backup store has a snapshot with the write',
         withinMs: 20_000,
       });
       await Promise.all(cluster.nodes.map((node) => node.killBoth()));

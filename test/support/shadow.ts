@@ -62,7 +62,7 @@ export class Shadow {
   /** Resolves when it sees `count` other shadows, and its member as a voter. */
   async seesPeers(count: number): Promise<void> {
     await waitUntil(async () => (await this.report()).peers.length === count, {
-      what: `${count} shadows are heard`,
+      what: `${count} observing nodes are seen in gossip`,
       withinMs: 30_000,
       explain: () => this.log.slice(-4_000),
     });

@@ -72,7 +72,7 @@ export class Shelf {
         return own.find((one) => one.revision >= revision);
       },
       {
-        what: `the store shows a snapshot of revision ${revision} or later`,
+        what: `the backup store has a snapshot of revision ${revision} or later`,
         withinMs: 20_000,
         explain: async () =>
           [...[...(await this.#read()).keys()].sort(), await cluster?.explain()].join('\n'),

@@ -107,7 +107,7 @@ export async function newLineage(cluster: TestCluster, old: string | null): Prom
       return lineage === old ? null : lineage;
     },
     {
-      what: 'the marker of the restore is set',
+      what: 'the restore marker is set',
       withinMs: 10_000,
       explain: () => cluster.explain(),
     },

@@ -41,7 +41,7 @@ describe('bootstrap', () => {
     for (const node of [cluster.node(2), cluster.node(0)]) {
       node.start();
       await waitUntil(() => node.report(), {
-        what: `${node.host} tells its state`,
+        what: `${node.host} reports its status`,
         withinMs: 20_000,
         explain: () => cluster.explain(),
       });

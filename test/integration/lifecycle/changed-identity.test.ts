@@ -45,7 +45,10 @@ describe('a node whose flags differ from what its data directory records', () =>
     node.start('--peer-addr', `${node.host}:22380`);
     await node.isSettled();
     const isListed = async () => (await node.report()).members[0]?.peerUrl === peerUrl;
-    await waitUntil(isListed, { what: 'it is listed at its new address', withinMs: 20_000 });
+    await waitUntil(isListed, {
+      what: 'the member is listed at its new address',
+      withinMs: 20_000,
+    });
     await node.stop();
   });
 
@@ -56,7 +59,7 @@ describe('a node whose flags differ from what its data directory records', () =>
       const [own] = (await node.report()).members;
       return own?.clientUrl === `http://${node.host}:22379` && own.health === 'healthy';
     };
-    await waitUntil(isSeen, { what: 'it is seen at its new address', withinMs: 20_000 });
+    await waitUntil(isSeen, { what: 'the member is healthy at its new address', withinMs: 20_000 });
   });
 });
 

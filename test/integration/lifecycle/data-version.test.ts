@@ -19,7 +19,7 @@ test('S23: data keeps the newer version until both its cluster and storage versi
     const { storage } = await readVersions(`http://${node.endpoint}`, undefined);
     return storage === '3.6.0';
   };
-  await waitUntil(isOwn, { what: 'the data is of etcd 3.6', withinMs: 30_000 });
+  await waitUntil(isOwn, { what: 'the storage version is 3.6', withinMs: 30_000 });
   await node.stop();
   const file = join(node.dataDir, 'member', 'snap', 'db');
   /**

@@ -34,7 +34,7 @@ test('a member whose data differs is named, and an operator can replace it', asy
   // Another node names the member in its status and in its log.
   const named = new RegExp(`the data of ${odd.name} differs from the majority`, 'i');
   await waitUntil(async () => (await sound.report()).warnings.some((one) => named.test(one)), {
-    what: 'the member that differs is named',
+    what: 'a warning names the member whose data differs',
     withinMs: 60_000,
     explain: () => cluster.explain(),
   });

@@ -32,7 +32,7 @@ test('if the leader’s e2d is dead, another node takes the snapshots and the ot
         const report = await node.report();
         return /start e2d/.test(report.next) ? report : null;
       },
-      { what: `${node.name} names what is missing`, withinMs: 10_000 },
+      { what: `${node.name} reports the missing e2d`, withinMs: 10_000 },
     );
     expect(next).toContain(`must start e2d on ${leader.name}`);
     expect(warnings.join()).toContain(`etcd on ${leader.name} is serving, but its e2d is down`);
@@ -68,11 +68,11 @@ test('a hung etcd is killed and restarted with all its data', async () => {
   const leader = await cluster.leader();
   const awaited = new RegExp(`wait for (etcd on )?${node.name}`);
   await waitUntil(async () => awaited.test((await leader.report()).next), {
-    what: `${leader.name} names the member that does not answer`,
+    what: `${leader.name} reports the unresponsive member`,
     withinMs: 10_000,
   });
   await waitUntil(() => !node.etcdPids.includes(etcdPid), {
-    what: `e2d of ${node.name} ends the etcd that hangs`,
+    what: `e2d on ${node.name} kills the hung etcd`,
     withinMs: 40_000,
     explain: () => node.explain(),
   });

@@ -76,7 +76,10 @@ describe('S27: a single member whose binary was overwritten', () => {
   const withdraw = async () => {
     expect(await request(node, '3.5.30')).toMatchObject({ code: 0 });
     const isWithdrawn = async () => (await identityOf(node)).wantedSettings?.version !== '3.6.14';
-    await waitUntil(isWithdrawn, { what: 'the node knows of the withdrawal', withinMs: 60_000 });
+    await waitUntil(isWithdrawn, {
+      what: 'the node has recorded the withdrawal',
+      withinMs: 60_000,
+    });
     // A killed e2d leaves its restart lock behind, which would take 45 seconds to expire.
     const etcdctl = join(cacheDir, '3.5.30', 'etcdctl');
     await promisify(execFile)(etcdctl, ['--endpoints', node.endpoint, 'del', lockKey]);
@@ -98,7 +101,7 @@ describe('S27: a single member whose binary was overwritten', () => {
     await waitUntil(
       async () => (await readdir(join(node.dataDir, 'e2d'))).includes('kept-etcd.json'),
       {
-        what: 'a copy is kept',
+        what: 'e2d has kept a copy of etcd',
         withinMs: 60_000,
         explain: () => node.explain(),
       },

@@ -48,7 +48,7 @@ test('a replaced member rejoins as a new member and has all acknowledged writes'
       const now = await memberIds(asked);
       return now.length === 3 && now.some((id) => !before.includes(id));
     },
-    { what: 'another member has come', withinMs: 60_000, explain: () => cluster.explain() },
+    { what: 'a new member has joined', withinMs: 60_000, explain: () => cluster.explain() },
   );
   await cluster.isHealthy();
   await writer.assertAllAcknowledged(replaced.gateway);

@@ -75,7 +75,7 @@ describe('a database of 16 MiB', () => {
 
   const takesWrites = () =>
     waitUntil(() => etcd.put('/after', 'x').catch(() => null), {
-      what: 'etcd takes writes again',
+      what: 'etcd accepts writes again',
       withinMs: 30_000,
       explain: () => cluster.explain(),
     });
@@ -92,7 +92,10 @@ describe('a database of 16 MiB', () => {
       const { waitingFor } = await cluster.node(0).isInState(/space\.(full|pausing)/);
       return waitingFor;
     };
-    const waiting = await waitUntil(isFull, { what: 'live data fills it', withinMs: 60_000 });
+    const waiting = await waitUntil(isFull, {
+      what: 'the database is full of live data',
+      withinMs: 60_000,
+    });
     expect(waiting.sentence).toMatch(
       /rejects writes, because its database is full: .* 1\d\.\d MiB in \/tenants\/blue\/ \(\d+ keys\)/,
     );

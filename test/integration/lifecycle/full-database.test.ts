@@ -53,7 +53,7 @@ describe('three nodes whose database is full of live data', () => {
 
   const takesWrites = () =>
     waitUntil(async () => (await cluster.node(0).gateway.put('/after', 'x', 5_000)) > 0, {
-      what: 'etcd takes writes again',
+      what: 'etcd accepts writes again',
       withinMs: 30_000,
       explain: () => cluster.explain(),
     });
@@ -66,7 +66,11 @@ describe('three nodes whose database is full of live data', () => {
       await first.put('/again', 'x'.repeat(200_000), 10_000);
       return (await first.status()).dbSizeBytes > 0.7 * quotaBytes;
     };
-    await waitUntil(isMostlyFull, { what: 'most of it is full', withinMs: 60_000, everyMs: 20 });
+    await waitUntil(isMostlyFull, {
+      what: 'the database is mostly full',
+      withinMs: 60_000,
+      everyMs: 20,
+    });
     const gone = await cluster.follower();
     const rest = cluster.nodes.filter((node) => node !== gone);
     await gone.killBoth();
@@ -76,7 +80,7 @@ describe('three nodes whose database is full of live data', () => {
     };
     await expect(writeAll()).rejects.toThrow(/space exceeded/);
     await waitUntil(async () => (await gateway.put('/after', 'x', 5_000)) > 0, {
-      what: 'etcd takes writes again',
+      what: 'etcd accepts writes again',
       withinMs: 40_000,
       explain: () => cluster.explain(),
     });

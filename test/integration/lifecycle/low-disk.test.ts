@@ -132,5 +132,5 @@ rootTest('S28: a full database on a low disk waits for disk space, and says so',
   });
   expect(waiting).toMatchObject({ remedies: [{ action: 'repair-disk', on: ['n1'] }] });
   disk.leaveFree(512 * mebibyte);
-  await until('etcd takes writes again', () => etcd.put('/after', 'x'));
+  await until('etcd accepts writes again', () => etcd.put('/after', 'x'));
 });

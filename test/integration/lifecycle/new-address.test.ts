@@ -40,8 +40,8 @@ function isCopied(missing: readonly string[]): (path: string) => boolean {
 
 test.each([
   ['was copied while its etcd ran', []],
-  ['says that its etcd has ended', ['etcd.pid']],
-  ['has no state dir', ['e2d']],
+  ['says that its etcd has exited', ['etcd.pid']],
+  ['has no state directory', ['e2d']],
 ])('S22: a copy of a running member’s disk is not started if it %s', async (_, missing) => {
   const copy = cluster.addNode({ name: nodes[1]?.name ?? null });
   cpSync(nodes[1]?.dataDir ?? '', copy.dataDir, { recursive: true, filter: isCopied(missing) });
@@ -73,7 +73,7 @@ test('S22: a copy of the only member’s disk is not started until the original 
 });
 
 test.each([
-  ['with its state dir', false],
+  ['with its state directory', false],
   ['without it', true],
 ] as const)(
   'a member whose address has changed continues as the same member, %s',
@@ -110,7 +110,10 @@ test('two members that swap their addresses continue as the same members', async
   expectNoMembershipChange(before, witnesses.recorder);
   for (const node of moved) {
     const isListedHere = async () => !('movedFrom' in (await identityOf(node)));
-    await waitUntil(isListedHere, { what: `${node.host} is where it is listed`, withinMs: 20_000 });
+    await waitUntil(isListedHere, {
+      what: `${node.host} is listed at its new address`,
+      withinMs: 20_000,
+    });
     expect(await node.movedAside()).toEqual([]);
   }
   const { members } = await first.gateway.members({ linearizable: true });
@@ -136,7 +139,10 @@ test('members that all moved one at a time need no new bootstrap addresses', asy
       const { peers } = await node.report();
       return peers.filter(({ liveness }) => liveness === 'alive').length === 2;
     };
-    await waitUntil(meetsOthers, { what: `${node.name} meets the others`, withinMs: 20_000 });
+    await waitUntil(meetsOthers, {
+      what: `${node.name} sees both peers in gossip`,
+      withinMs: 20_000,
+    });
   }
 });
 
@@ -150,7 +156,7 @@ test('if all addresses changed, starting one node at its old address recovers th
   for (const node of moved) node.start();
   const [atNew, ...others] = moved as [TestNode, TestNode, TestNode];
   const isToldSo = async () => (await atNew.report()).waitingFor?.command?.includes(first.host);
-  await waitUntil(isToldSo, { what: 'the command is named', withinMs: 40_000 });
+  await waitUntil(isToldSo, { what: 'the remedy names the old address', withinMs: 40_000 });
   await atNew.stop();
   first.start(...flags);
   await cluster.isHealthy([first, ...others]);

@@ -51,7 +51,7 @@ describe('a disk that was reverted to an older copy', () => {
     const { gateway } = cluster.node(1);
     const put = (at: number, timeoutMs = 2_000) => gateway.put(`/kept/${at}`, 'x', timeoutMs);
     // The killed node may have been the leader.
-    await waitUntil(() => put(from), { what: 'etcd takes writes', withinMs: 20_000 });
+    await waitUntil(() => put(from), { what: 'etcd accepts writes', withinMs: 20_000 });
     for (let at = from + 1; at < to; at += 1) await put(at, 10_000);
   }
 

@@ -28,7 +28,7 @@ async function twoOfThree({ isThirdBehind }: { readonly isThirdBehind: boolean }
   await spoil(odd);
   odd.start();
   await waitUntil(async () => (await odd.report()).etcd.pid !== null, {
-    what: 'the etcd of the damaged one runs',
+    what: 'etcd runs on the corrupt member',
     withinMs: 20_000,
   });
   second.start();
@@ -42,7 +42,7 @@ test('S2: after a power loss on all nodes, a member with corrupt data is replace
   // The third node sees that it differs from the corrupt member before it hears from any other.
   third.start();
   await waitUntil(async () => (await odd.movedAside()).length === 1, {
-    what: 'the damaged data has made way',
+    what: 'the corrupt data is moved aside',
     withinMs: 90_000,
     explain: () => cluster.explain(),
   });
@@ -58,7 +58,7 @@ test('S2: a corrupt leader and its copy do not outvote the healthy member', asyn
   const { odd, second, third } = await twoOfThree({ isThirdBehind: true });
   const leads = async () =>
     (await callE2d('switchover', '--to', odd.name ?? '', '--data-dir', odd.dataDir)).exit === 0;
-  await waitUntil(leads, { what: 'the damaged one leads', withinMs: 30_000 });
+  await waitUntil(leads, { what: 'the corrupt member is the leader', withinMs: 30_000 });
   third.start();
   const doubt = /but n3 may have copied the leader's data/;
   await second.hasLogged(doubt, 90_000);

@@ -102,7 +102,10 @@ describe('status names the root cause', () => {
       const { stdout } = await node.run('status');
       return stdout.includes('lacks valid credentials') && stdout;
     };
-    const text = await waitUntil(statusText, { what: 'status names it', withinMs: 60_000 });
+    const text = await waitUntil(statusText, {
+      what: 'status reports the missing credentials',
+      withinMs: 60_000,
+    });
     expect(text).toContain('etcdctl --user root auth disable');
     expect(text).not.toMatch(/unhealthy|bring etcd into service/);
 

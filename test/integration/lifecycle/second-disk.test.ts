@@ -28,7 +28,10 @@ beforeAll(async () => {
   cpSync(old.dataDir, copy.dataDir, { recursive: true, filter });
   copy.start();
   await cluster.isHealthy([copy, away, third]);
-  await waitUntil(() => remembers(away, copy), { what: 'it is remembered', withinMs: 20_000 });
+  await waitUntil(() => remembers(away, copy), {
+    what: 'a peer has recorded the new address',
+    withinMs: 20_000,
+  });
   await away.killBoth();
   await witnesses.writer.hasWritten(50);
   await Promise.all([third.killBoth(), copy.killBoth()]);
@@ -83,7 +86,7 @@ test.each<[string, () => Promise<unknown>]>([
   expect(old.etcdPids).toEqual([]);
   const isTold = async () =>
     (await away.report()).waitingFor?.sentence.includes(`${old.name} is up with a copied disk`);
-  await waitUntil(isTold, { what: 'the other node says so', withinMs: 20_000 });
+  await waitUntil(isTold, { what: 'the other node reports the copied disk', withinMs: 20_000 });
 });
 
 test('no write is lost once the other nodes are back', async () => {

@@ -48,7 +48,7 @@ test('a second operator is told about the first request, whose command then fail
   const first = ann.run(...words, 'max-txn-ops=300', '--wait');
   await waitUntil(
     async () => (await ben.run('cluster', 'show')).stdout.includes('max-txn-ops=300; in progress'),
-    { what: 'the first order is known', withinMs: 30_000 },
+    { what: 'the first request is in progress', withinMs: 30_000 },
   );
   const second = await ben.run(...words, 'max-txn-ops=400', '--wait');
   expect(second, second.stderr).toMatchObject({ code: 0 });

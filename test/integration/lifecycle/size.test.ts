@@ -74,7 +74,7 @@ test('S25: a leader that is asked to leave transfers leadership, and can be allo
   const left = await runE2d('node', 'leave', '--yes', '--wait', '--data-dir', leaver.dataDir);
   expect(left, left.stderr).toMatchObject({ code: 0 });
   await waitUntil(async () => (await memberNodes()).length === 3, {
-    what: 'another node has taken its place',
+    what: 'another node has replaced the member that left',
     withinMs: 30_000,
     explain: () => cluster.explain(),
   });

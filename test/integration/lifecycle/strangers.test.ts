@@ -46,7 +46,7 @@ describe('three nodes that share their gossip with another cluster', () => {
   test.each([
     ['all keys were deleted', null],
     ['a client wrote something else there', '{"lineage":"somebody-else"}'],
-    ['another cluster’s was copied there', '{"lineage":"l9","requiredSize":3}'],
+    ['another cluster’s record was copied there', '{"lineage":"l9","requiredSize":3}'],
   ])('S22: the cluster record is rewritten after %s', async (_, value) => {
     const [node] = cluster.nodes;
     await node?.isSettled();
@@ -58,7 +58,10 @@ describe('three nodes that share their gossip with another cluster', () => {
       if (value === null) await etcd.transact({ conditions: [], success: [everything] });
       else await etcd.put(clusterRecordKey, value);
       const isOurs = async () => (await readClusterRecord(etcd))?.lineage === lineage;
-      await waitUntil(isOurs, { what: 'the record of the cluster is ours', withinMs: 15_000 });
+      await waitUntil(isOurs, {
+        what: 'the cluster record has the right lineage again',
+        withinMs: 15_000,
+      });
       expect(await readClusterRecord(etcd)).toEqual({ lineage, requiredSize: 3 });
     } finally {
       pool.close();
@@ -73,9 +76,9 @@ describe('three nodes that share their gossip with another cluster', () => {
       const old = { ...(await readClusterRecord(etcd)), wantedSize: 1 };
       const isOver = async () => (await readClusterRecord(etcd))?.wantedSize === undefined;
       await orderSize(etcd, { by: 'ann@db1', size: 3, at: new Date() }, {});
-      await waitUntil(isOver, { what: 'the latest order is carried out', withinMs: 30_000 });
+      await waitUntil(isOver, { what: 'the latest request is completed', withinMs: 30_000 });
       await etcd.put(clusterRecordKey, JSON.stringify(old));
-      await waitUntil(isOver, { what: 'the old order is written over', withinMs: 30_000 });
+      await waitUntil(isOver, { what: 'the old request is overwritten', withinMs: 30_000 });
       expect((await cluster.isHealthy()).members).toEqual(members);
     } finally {
       pool.close();

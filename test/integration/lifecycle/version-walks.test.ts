@@ -155,7 +155,7 @@ async function away({ cluster, walk: { by }, order }: Walking): Promise<readonly
   absent.start();
   const standsBy = async () => (await absent.report()).decision?.reason.includes('on standby');
   await waitUntil(standsBy, {
-    what: 'the one that was away stands by',
+    what: 'the returned node is on standby',
     withinMs: 60_000,
     explain: () => cluster.explain(),
   });
@@ -178,7 +178,7 @@ async function refusing({
     return told.restarts?.refusedBy.includes(last.name);
   };
   await waitUntil(refuses, {
-    what: 'the last one refuses it',
+    what: 'the last member fails to start the new version',
     withinMs: 120_000,
     explain: () => cluster.explain(),
   });

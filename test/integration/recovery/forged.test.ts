@@ -89,7 +89,7 @@ test('a node with only gossip access cannot roll back the cluster', async () => 
   gossip.setMetadata(encodeAnnouncement(proposing(self, peers(), past)) ?? new Uint8Array());
 
   await waitUntil(() => cluster.nodes.filter((node) => refusal.test(node.log)).length === 2, {
-    what: 'both nodes of the plan refuse it',
+    what: 'both nodes in the plan refuse it',
     withinMs: 30_000,
     explain: () => cluster.explain(),
   });

@@ -72,7 +72,7 @@ test('if e2d is killed at any step of a rebuild, either nothing changes or the r
           () => true,
           (problem: { readonly code: string }) => problem.code === 'E2D_CONTROL_FAILED',
         ),
-      { what: 'the order is taken', withinMs: 30_000, explain: () => survivor.explain() },
+      { what: 'the request is accepted', withinMs: 30_000, explain: () => survivor.explain() },
     );
     if (armed !== undefined) await isKilled(survivor, armed);
     survivor.start();

@@ -98,7 +98,7 @@ export async function settles(
       return lineages.has(past.lineage) ? 'as before' : 'gone back';
     },
     {
-      what: 'all nodes vote, and nobody is bound by a plan',
+      what: 'all nodes are voters, and none has a pending plan',
       withinMs: 60_000,
       everyMs: 300,
       explain: () => cluster.explain(),

@@ -11,8 +11,8 @@ import { waitUntil } from '../../support/wait-until.ts';
 import { isKilled, openScene } from './kills.ts';
 
 test.each([
-  ['it takes its data back where the disk of another one is lost, too', 1],
-  ['it joins the others again', null],
+  ['that node reverts to its old data if another disk is also lost', 1],
+  ['that node rejoins the others', null],
 ] as const)('a power loss on all nodes after only one has rolled back: %s', async (_, lost) => {
   const { cluster, shelf, switches } = await openScene();
   const past = await prepareRollbackHistory(cluster, shelf);
@@ -31,7 +31,7 @@ test.each([
       return identities.every(({ plan, lineage }) => plan === null && lineage === past.lineage);
     },
     {
-      what: 'all are of the lineage of before',
+      what: 'all nodes have the original lineage',
       withinMs: 60_000,
       explain: () => cluster.explain(),
     },

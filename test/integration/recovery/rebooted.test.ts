@@ -67,7 +67,7 @@ test('S15: of two survivors, the one with the longer log is proposed', async () 
       return /data of n2 +\d+ +\d+ +\d+/.test(shown.stdout) ? shown : null;
     },
     {
-      what: 'each knows what the other has',
+      what: 'the dry run lists the data of both survivors',
       withinMs: 30_000,
       everyMs: 2_000,
       explain: () => cluster.explain(),

@@ -142,7 +142,7 @@ test('a rebuild from a stored snapshot works, but is refused while other nodes h
 
   await loseForGood([first, third], [survivor]);
   await waitUntil(() => requestRestoreOn(survivor, rebuild).then(() => true), {
-    what: 'the order is taken',
+    what: 'the request is accepted',
     withinMs: 10_000,
   });
   await servesAlone(survivor, past.lineage);

@@ -129,7 +129,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       await requestRestoreWhenReady(first, rollbackRequestFor(past));
       await third.hasLogged(/stageSnapshot.*E2D_SNAPSHOT_UNKNOWN/, 30_000, from);
       await waitUntil(async () => (await identityOf(second)).plan?.stage === 'acknowledged', {
-        what: 'the other participant is bound',
+        what: 'the other participant has acknowledged the plan',
         withinMs: 30_000,
       });
       await writer.hasWritten(20);
@@ -155,7 +155,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       await requestRestoreWhenReady(first, rollbackRequestFor(past));
       if (how !== 'waits for it') {
         await waitUntil(async () => (await identityOf(second)).plan !== null, {
-          what: 'the other participant is bound',
+          what: 'the other participant has acknowledged the plan',
           withinMs: 30_000,
         });
         await requestRestoreOn(first, { kind: 'callOff', snapshotId: null, lineage: past.lineage });
@@ -173,7 +173,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       await expectAllAsBefore();
       for (const { dataDir } of [first, second]) {
         await waitUntil(async () => !existsSync(join(dataDir, 'restoring')), {
-          what: 'what was staged is removed',
+          what: 'the staged data is removed',
           withinMs: 10_000,
         });
       }

@@ -56,7 +56,7 @@ describe('S28: the remedy that status prints ends the wait', () => {
     await Promise.all(cluster.nodes.map((node) => node.loseMemberFolder()));
     cluster.start();
     await waitUntil(async () => (await first.report()).waitingFor.remedies[1].on.length === 3, {
-      what: 'all nodes have reported their loss',
+      what: 'all nodes have reported their lost data',
       withinMs: 60_000,
       explain: () => cluster.explain(),
     });

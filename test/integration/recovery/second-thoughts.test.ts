@@ -20,7 +20,7 @@ async function isOrderedToRebuild(node: TestNode, lineage: string): Promise<void
       () => false,
     );
   await waitUntil(isTaken, {
-    what: 'the order is taken',
+    what: 'the request is accepted',
     withinMs: 30_000,
     explain: () => node.explain(),
   });
@@ -39,7 +39,7 @@ test('S15: an interrupted rebuild is abandoned if the lost machines return first
   for (const node of lost) node.start();
   // No spare node can replace the survivor, so it stays a member while it is down.
   await waitUntil(() => lost[0]?.gateway.put('/app/since', 'they are back').then(() => true), {
-    what: 'the lost machines take writes again',
+    what: 'the lost machines accept writes again',
     withinMs: 45_000,
     explain: () => cluster.explain(),
   });
@@ -72,10 +72,10 @@ test('S15: of two clusters rebuilt from the same lineage, the one that starts la
       const { waitingFor } = await first.report();
       return waitingFor?.rule === 'S15' && first.etcdPids.length === 0;
     },
-    { what: 'a person is asked', withinMs: 40_000, explain: () => cluster.explain() },
+    { what: 'the node waits for an operator', withinMs: 40_000, explain: () => cluster.explain() },
   );
   await waitUntil(async () => (await identityOf(first)).supersededBy !== undefined, {
-    what: 'it remembers which one is in use',
+    what: 'the node has recorded which cluster replaced its own',
     withinMs: 30_000,
     explain: () => cluster.explain(),
   });
@@ -85,7 +85,7 @@ test('S15: of two clusters rebuilt from the same lineage, the one that starts la
   await Promise.all([first, third].map((node) => node.killBoth()));
   first.start();
   await waitUntil(async () => (await first.report()).waitingFor?.rule === 'S15', {
-    what: 'it waits for the one in use',
+    what: 'the node waits for the active cluster',
     withinMs: 30_000,
     explain: () => cluster.explain(),
   });

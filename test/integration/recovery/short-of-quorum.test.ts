@@ -18,7 +18,7 @@ test('S15: members of a replaced cluster wait for the new cluster while it has n
         () => true,
         () => null,
       ),
-    { what: 'the order to rebuild is taken', withinMs: 30_000, everyMs: 300 },
+    { what: 'the rebuild request is accepted', withinMs: 30_000, everyMs: 300 },
   );
   const late = cluster.addNode();
   late.start();
@@ -46,6 +46,10 @@ test('S15: members of a replaced cluster wait for the new cluster while it has n
       const identities = await Promise.all(others.map(identityOf));
       return identities.some((one) => one.lineage === successor && one.memberId !== null);
     },
-    { what: 'one of them joins', withinMs: 45_000, explain: () => cluster.explain() },
+    {
+      what: 'an old member joins the new cluster',
+      withinMs: 45_000,
+      explain: () => cluster.explain(),
+    },
   );
 });

@@ -22,7 +22,7 @@ test('S15: a frozen majority that resumes after a rebuild steps down and joins t
         () => true,
         () => null,
       ),
-    { what: 'the order to rebuild is taken', withinMs: 20_000, everyMs: 300 },
+    { what: 'the rebuild request is accepted', withinMs: 20_000, everyMs: 300 },
   );
   await hasLeft(cluster, lineage, { nodes: [survivor] });
   await survivor.gateway.put('/app/after', 'recovered', 10_000);

@@ -94,7 +94,10 @@ test.for([moments.slice(0, -1), moments.slice(-1)])(
       return peers.filter(({ status }) => status === 'running').length === 2;
     };
     for (const [name, moment] of toTry) {
-      await waitUntil(meetsOthers, { what: `${node.name} meets the others`, withinMs: 20_000 });
+      await waitUntil(meetsOthers, {
+        what: `${node.name} sees both peers running`,
+        withinMs: 20_000,
+      });
       killed.arm(moment);
       await requestRestoreWhenReady(node, order).catch(unlessHungUp);
       await isKilled(node, killed);

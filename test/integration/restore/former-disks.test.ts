@@ -56,7 +56,7 @@ async function asks(node: TestNode, rule: string, sentence: RegExp): Promise<voi
       return waitingFor?.rule === rule && sentence.test(waitingFor.sentence);
     },
     {
-      what: `${node.name} asks by ${rule}`,
+      what: `${node.name} waits for an operator (rule ${rule})`,
       withinMs: 90_000,
       explain: () => node.explain(),
     },
@@ -136,7 +136,7 @@ test('S15: a cluster that was replaced on other machines waits for an operator w
   for (const node of former) await asks(node, 'S15', /accepts writes on other machines/);
   // A member that lost quorum before it could step down may keep running.
   await waitUntil(() => former.filter(({ etcdPids }) => etcdPids.length > 0).length < 2, {
-    what: 'the former cluster serves nobody',
+    what: 'the former cluster has no quorum',
     withinMs: 10_000,
     explain: () => cluster.explain(),
   });
@@ -145,13 +145,16 @@ test('S15: a cluster that was replaced on other machines waits for an operator w
   // All nodes lose power, and the old machines start first.
   for (const node of former) {
     const remembers = async () => (await identityOf(node)).supersededBy !== undefined;
-    await waitUntil(remembers, { what: `${node.host} remembers the other`, withinMs: 20_000 });
+    await waitUntil(remembers, {
+      what: `${node.host} has recorded which cluster replaced its own`,
+      withinMs: 20_000,
+    });
   }
   await Promise.all([...former, ...fresh.nodes].map((node) => node.killBoth()));
   for (const node of former) node.start();
   for (const node of former) {
     await waitUntil(async () => (await node.report()).waitingFor?.rule === 'S15', {
-      what: `${node.host} waits for the one in use`,
+      what: `${node.host} waits for the active cluster`,
       withinMs: 30_000,
       explain: () => cluster.explain(),
     });

@@ -42,7 +42,7 @@ test.each([1, 3])(
       async () =>
         (await doubts()).some((sentence) => sentence?.includes('is missing or truncated')),
       {
-        what: 'a node misses the newest snapshot',
+        what: 'a node reports that the newest snapshot is missing',
         withinMs: 60_000,
         explain: () => cluster.explain(),
       },

@@ -50,7 +50,11 @@ test('continuous backup is on by default, is restore-tested, and keeps the last 
       .map(([, bytes]) => proofSchema.parse(JSON.parse(String(bytes))))
       .some((proof) => proof.outcome === 'proven' && (proof.revision ?? 0) >= revision);
   const explain = () => cluster.explain();
-  await waitUntil(isProven, { what: 'the change is proven', withinMs: 60_000, explain });
+  await waitUntil(isProven, {
+    what: 'a restore test has verified the change',
+    withinMs: 60_000,
+    explain,
+  });
   await leader.gateway.put('/app/last', 'words');
   await Promise.all(cluster.nodes.map((node) => node.stop()));
   const value = await callE2d('snapshot', 'get-key', '/app/last', ...shelf.access);

@@ -25,7 +25,7 @@ test('S2: a restored cluster that loses two of three disks before it serves is r
   cluster.start();
   const died = () => cluster.nodes.filter((node) => node.e2dPid === null);
   await waitUntil(() => died().length === 2, {
-    what: 'two of them die as they install what was restored',
+    what: 'two nodes are killed while they install the restored data',
     withinMs: 60_000,
     explain: () => cluster.explain(),
   });

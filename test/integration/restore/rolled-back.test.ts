@@ -38,14 +38,14 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   renameSync(folder, `${folder}.away`);
   mkdirSync(folder);
   await waitUntil(isKnownSnapshotMissing, {
-    what: 'the store is missed',
+    what: 'status warns that the backup store is missing',
     withinMs: 20_000,
     explain,
   });
   rmSync(folder, { recursive: true });
   renameSync(`${folder}.away`, folder);
   const isBack = async () => !(await isKnownSnapshotMissing());
-  await waitUntil(isBack, { what: 'the store is back', withinMs: 20_000, explain });
+  await waitUntil(isBack, { what: 'the backup store is back', withinMs: 20_000, explain });
 
   await node.killBoth();
   rmSync(node.dataDir, { recursive: true });
@@ -58,18 +58,18 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
     async () =>
       (await shelf.snapshots()).find((one) => one.ordinal > 0 && one.revision >= revision),
     {
-      what: 'the new history is in the store',
+      what: 'the backup store has a snapshot of the new history',
       withinMs: 20_000,
       explain: () => cluster.explain(),
     },
   );
   const isTold = () => node.log.includes('The cluster was rolled back');
-  await waitUntil(isTold, { what: 'the log tells of it', withinMs: 20_000, explain });
+  await waitUntil(isTold, { what: 'the log reports the rollback', withinMs: 20_000, explain });
   const isWarned = async () =>
     (await node.report()).warnings
       .join()
       .includes(`discard all writes since, run "e2d restore ${abandoned.id}"`);
-  await waitUntil(isWarned, { what: 'the status tells of it', withinMs: 20_000, explain });
+  await waitUntil(isWarned, { what: 'status reports the rollback', withinMs: 20_000, explain });
   const pairs = await clientPairs(node.endpoint);
   await haveRecorded(cluster, latest);
 
@@ -99,5 +99,9 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   await cluster.isHealthy();
   await newLineage(cluster, abandoned.lineage);
   await expectSameKeys(cluster, { pairs });
-  await waitUntil(isWarned, { what: 'it is told after the restore', withinMs: 20_000, explain });
+  await waitUntil(isWarned, {
+    what: 'status reports the rollback after the restore',
+    withinMs: 20_000,
+    explain,
+  });
 });

@@ -65,7 +65,11 @@ test('S4: nodes whose backup directories share a path but differ in content wait
       const reports = await Promise.all(cluster.nodes.map((node) => node.report()));
       return reports.every(({ waitingFor }) => waitingFor?.sentence.includes('is not shared'));
     },
-    { what: 'all nodes ask', withinMs: 30_000, explain: () => cluster.explain() },
+    {
+      what: 'all nodes report that the backup store is not shared',
+      withinMs: 30_000,
+      explain: () => cluster.explain(),
+    },
   );
   copyToAll();
   await cluster.isHealthy();

@@ -101,7 +101,7 @@ describe('snapshots during failures', () => {
         const report = await node.report();
         return report.snapshots?.failures === 0 ? report : null;
       },
-      { what: 'the failures are forgotten', withinMs: 10_000, explain: () => node.explain() },
+      { what: 'the failure count is reset', withinMs: 10_000, explain: () => node.explain() },
     );
     expect(after.warnings.join()).not.toMatch(/S19/);
     const states = node.log.slice(from).match(/"to":"[^"]*/g) ?? [];

@@ -67,7 +67,7 @@ describe('with empty disks and no snapshot that can be restored automatically', 
     const [node] = [cluster.node(0)];
     // It may first wait because of other rules, such as for its peers or to read the backup store.
     await waitUntil(async () => (await node.report()).waitingFor?.rule === rule, {
-      what: `e2d waits by rule ${rule}`,
+      what: `e2d waits because of rule ${rule}`,
       withinMs: 30_000,
       explain: () => node.explain(),
     });
@@ -174,7 +174,11 @@ describe('with empty disks and no snapshot that can be restored automatically', 
           const report = await cluster.node(0).report();
           return report.waitingFor?.sentence.includes(library.newer.snapshot.id) ? report : null;
         },
-        { what: 'e2d says what it waits for', withinMs: 10_000, explain: () => cluster.explain() },
+        {
+          what: 'status names the damaged snapshot',
+          withinMs: 10_000,
+          explain: () => cluster.explain(),
+        },
       );
       expect(node.state).toMatch(/deciding|restoring/);
       expect(waitingFor?.sentence).toContain(library.newer.snapshot.id);

@@ -68,7 +68,7 @@ test('the files of a crashed member are not damaged', async () => {
 
 test.each<[string, (member: string) => Promise<unknown>]>([
   ['older pages are zeroed', (member) => zeroLeafPages(member, 'key-5.')],
-  ['it is cut short', (member) => truncate(join(member, 'snap/db'), 9_000)],
+  ['it is truncated', (member) => truncate(join(member, 'snap/db'), 9_000)],
   ['it is empty', (member) => truncate(join(member, 'snap/db'), 0)],
   ['it is missing', (member) => rm(join(member, 'snap/db'))],
 ])('the database is damaged if %s', async (_, how) => {

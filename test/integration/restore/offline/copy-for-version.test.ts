@@ -109,7 +109,7 @@ test('S2: no lease expires during the copy, however long it takes', async () => 
       );
       witness = granted.ID;
       await waitUntil(async () => !(await leasesIn(to)).includes(granted.ID), {
-        what: 'the lease that nobody renews has ended',
+        what: 'the unrenewed lease has expired',
         withinMs: 20_000,
       });
     }
