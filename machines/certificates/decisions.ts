@@ -36,7 +36,10 @@ export function etcdHasOutdatedCas({ certificates: { reading } }: CertificateFac
   return reading.inEtcd !== reading.inFiles;
 }
 
-/** etcd reads its certificate files when it starts, so they must not change during a restart. */
+/**
+ * A rotation step changes several files that must match, so it waits for a restart. A renewal does
+ * not wait: it keeps the key and the CA, and etcd cannot serve again with an expired certificate.
+ */
 export function restartIsUnderWay({ restart }: CertificatesContext): boolean {
   return restart.isUnderWay;
 }

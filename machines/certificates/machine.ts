@@ -48,9 +48,9 @@ const active = chart.createStateConfig({
       description: 'Nothing is due, or the node has no certificates.',
       entry: { type: 'setActivity', params: 'idle' },
       always: [
+        { guard: 'renewalIsDue', target: 'renewing', meta: { rule: 'S18' } },
         { guard: 'restartIsUnderWay' },
         { guard: 'rotationHasWork', target: 'rotating', meta: { rule: 'S14' } },
-        { guard: 'renewalIsDue', target: 'renewing', meta: { rule: 'S18' } },
       ],
     },
     renewing: {

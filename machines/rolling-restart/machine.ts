@@ -25,7 +25,6 @@ import { binaryRequest, lockRequest, releaseRequest, storageRequest } from './ef
 import {
   becomeBusy,
   becomeIdle,
-  beginPause,
   countFailedSnapshot,
   forgetBinary,
   forgetRequestError,
@@ -67,7 +66,6 @@ const chart = chartSetup({
     recordRestartError,
     becomeIdle,
     becomeBusy,
-    beginPause,
     restartWithoutLock,
     recordDowngrade,
     recordEtcdStopped,
@@ -225,7 +223,6 @@ const active = chart.createStateConfig({
     pausing: {
       description:
         'The lock is busy, a safety rule forbids the restart, or a step failed. Retries.',
-      entry: 'beginPause',
       after: { certificateRetry: { target: 'watching' } },
     },
   },

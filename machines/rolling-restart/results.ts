@@ -17,11 +17,6 @@ export function becomeIdle(context: RestartContext): RestartUpdate {
   return withRestart(context, { turn: null, isUnderWay: false, fault: isCurrent ? fault : null });
 }
 
-/** A node that only waits for the lock must renew its certificates, or they could expire. */
-export function beginPause(context: RestartContext): RestartUpdate {
-  return withRestart(context, { isUnderWay: context.restart.turn !== null });
-}
-
 export function becomeBusy(context: RestartContext): RestartUpdate {
   return withRestart(context, { isUnderWay: true });
 }

@@ -79,7 +79,7 @@ function ofFormat1({ context, value }: Checkpoint): NodeContext {
     states.some((active) => matchesState({ active }, chartState(chart, value)));
   const resting = isIn('certificates', 'obstructed') ? 'blocked' : 'idle';
   const activity = isIn('certificates', 'renewing', 'rotating') ? 'working' : resting;
-  const isUnderWay = turn !== null || !isIn('rolling-restart', 'watching', 'pausing');
+  const isUnderWay = !isIn('rolling-restart', 'watching');
   return {
     ...context,
     certificates: { reading, fault, activity },

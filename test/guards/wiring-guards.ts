@@ -8,9 +8,9 @@ const inInterlock = (test: string) => ({
 /** What keeps charts that run together, or one after another, out of each other's way. */
 export const wiringGuards: readonly Guard[] = [
   {
-    id: 'S14-no-renewal-during-restart',
+    id: 'S14-no-rotation-during-restart',
     rule: 'S14',
-    guard: 'certificate files do not change while a restart is under way',
+    guard: 'a CA rotation changes no files while a restart is in progress',
     prevents: 'etcd starts with a half-updated set of certificates.',
     file: 'machines/certificates/machine.ts',
     find: "{ guard: 'restartIsUnderWay' },",

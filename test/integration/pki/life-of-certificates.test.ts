@@ -6,7 +6,8 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const lifeMs = 18_000;
+/** Renewal begins ten seconds before expiry, which is longer than a busy machine stalls. */
+const lifeMs = 30_000;
 
 /** Reads the server and peer certificates of all nodes from their files. */
 function certificatesOf({ folder, nodes }: TestCluster): X509Certificate[] {

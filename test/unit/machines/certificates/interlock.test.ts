@@ -9,6 +9,7 @@ function outdated(work: Partial<CertificateReading> = {}) {
 }
 
 const busy = { kind: 'busy', holder: 'b' } as const;
+const granted = { kind: 'granted', leaseId: '7', untilMs: 15_000 } as const;
 
 describe.each([
   ['a renewal', 'renewCertificates', { due: ['peer'] }],
@@ -24,11 +25,32 @@ describe.each([
     expect(active(run.done(effect, null))).toEqual(['takeTurn']);
   });
 
+  test('lets a restart go first while it is blocked', () => {
+    const run = settledVoter().send(outdated(work)).fails(effect);
+    expect(active(run)).toEqual(['takeTurn']);
+  });
+
+  test('keeps its error separate from a restart error', () => {
+    const run = settledVoter().send(outdated(work)).fails(effect).fails('takeTurn');
+    expect(run.context.certificates.fault).toMatchObject({ message: `${effect} failed` });
+    expect(run.context.restart.fault).toMatchObject({ message: 'takeTurn failed' });
+    run.elapse('obstructionRetry').elapse('certificateRetry').done(effect, null);
+    expect(run.context.certificates.fault).toBeNull();
+    expect(run.context.restart.fault).toMatchObject({ message: 'takeTurn failed' });
+  });
+});
+
+describe('a rotation step', () => {
+  const effect = 'followRotation';
+  const work = { rotation: { work: 'trust-both' } } as const;
+  const active = ({ running }: { readonly running: readonly string[] }) =>
+    running.filter((id) => id === effect || id === 'takeTurn');
+
   test('waits until the restart is over', () => {
     const run = settledVoter().send(outdated()).send(outdated(work));
     for (const step of [
       () => run,
-      () => run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 15_000 }),
+      () => run.done('takeTurn', granted),
       () => run.done('handOverLeadership', { moved: true }, 'handOverBeforeRestart'),
       () => run.done('stopEtcd', null, 'endBeforeRestart'),
       () => run.done('launchEtcd', { pid: 8 }),
@@ -39,12 +61,6 @@ describe.each([
     expect(active(run.done('yieldTurn', null))).toEqual([effect]);
   });
 
-  test('lets a restart go first while it is blocked', () => {
-    const run = settledVoter().send(outdated(work)).fails(effect);
-    expect(active(run)).toEqual(['takeTurn']);
-    expect(active(run.elapse('obstructionRetry'))).toEqual(['takeTurn']);
-  });
-
   test('runs between two requests for the restart lock', () => {
     const run = settledVoter().send(outdated()).send(outdated(work));
     for (let round = 0; round < 3; round += 1) {
@@ -52,20 +68,25 @@ describe.each([
       expect(active(run.fails(effect).elapse('obstructionRetry'))).toEqual(['takeTurn']);
     }
   });
+});
+
+describe('a renewal', () => {
+  const effect = 'renewCertificates';
 
   test('does not wait for the back-off after a denied restart lock', () => {
     const run = settledVoter().send(outdated()).done('takeTurn', busy);
-    expect(active(run.send(outdated(work)))).toEqual([effect]);
-    expect(active(run.elapse('certificateRetry'))).toEqual([effect]);
-    expect(active(run.done(effect, null))).toEqual(['takeTurn']);
+    expect(run.send(outdated({ due: ['peer'] })).running).toContain(effect);
+    expect(run.elapse('certificateRetry').running).not.toContain('takeTurn');
+    expect(run.done(effect, null).running).toContain('takeTurn');
   });
 
-  test('keeps its error separate from a restart error', () => {
-    const run = settledVoter().send(outdated(work)).fails(effect).fails('takeTurn');
-    expect(run.context.certificates.fault).toMatchObject({ message: `${effect} failed` });
-    expect(run.context.restart.fault).toMatchObject({ message: 'takeTurn failed' });
-    run.elapse('obstructionRetry').elapse('certificateRetry').done(effect, null);
-    expect(run.context.certificates.fault).toBeNull();
-    expect(run.context.restart.fault).toMatchObject({ message: 'takeTurn failed' });
+  test('does not wait for a restarted etcd, which cannot serve with an expired certificate', () => {
+    const run = settledVoter()
+      .send(outdated())
+      .done('takeTurn', granted)
+      .done('handOverLeadership', { moved: true }, 'handOverBeforeRestart')
+      .done('stopEtcd', null, 'endBeforeRestart')
+      .done('launchEtcd', { pid: 8 });
+    expect(run.send(outdated({ due: ['peer'] })).running).toContain(effect);
   });
 });
