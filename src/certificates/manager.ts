@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { combineLatest, distinctUntilChanged, filter, from, type Observable } from 'rxjs';
+import { combineLatest, distinctUntilChanged, filter, from, map, type Observable } from 'rxjs';
 import type { CertificateReading, RotationWork } from '../../machines/certificates/facts.ts';
 import type { RotationDemand } from '../../machines/certificates/progress.ts';
 import type { Member } from '../../machines/facts.ts';
@@ -50,6 +50,7 @@ export class FileCertificateManager implements CertificateManager {
   /** The CAs that the running etcd was started with, or null if unknown. */
   #inEtcd: TrustedAuthorities | null = null;
   #problem: string | null = null;
+  #renewals = 0;
 
   constructor(parts: ManagerParts) {
     this.#parts = parts;
@@ -73,9 +74,13 @@ export class FileCertificateManager implements CertificateManager {
     const demand$ = follower.demand$.pipe(distinctUntilChanged<RotationDemand>(isDeepStrictEqual));
     return combineLatest([watch.looks$, demand$]).pipe(
       // A reading takes seconds while a member is unreachable, so stale demands must not queue up.
-      exhaustMapThenLatest(([, rotation]) => from(this.#read(rotation))),
-      filter((reading) => reading !== null),
+      exhaustMapThenLatest(([, rotation]) =>
+        from(Promise.all([this.#renewals, this.#read(rotation)])),
+      ),
+      // The chart assumes that nothing is due after a renewal, so the next reading always counts.
       distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
+      map(([, reading]) => reading),
+      filter((reading) => reading !== null),
     );
   }
 
@@ -85,8 +90,9 @@ export class FileCertificateManager implements CertificateManager {
     return Promise.race([follower.run(signal), ...kept]);
   }
 
-  renew(roles: readonly string[]): Promise<void> {
-    return renewCertificates(roles, this.#now());
+  async renew(roles: readonly string[]): Promise<void> {
+    await renewCertificates(roles, this.#now());
+    this.#renewals += 1;
   }
 
   follow(work: RotationWork): Promise<void> {

@@ -45,7 +45,7 @@ async function filesOfNode(): Promise<TlsFiles> {
 }
 
 /** The certificate manager of a node whose etcd was started with the current files. */
-async function nodeWith(tls: TlsFiles) {
+async function nodeWith(tls: TlsFiles, looks$ = of(undefined)) {
   const demand$ = new BehaviorSubject<RotationDemand>(null);
   const asked = { members: 0 };
   const manager = new FileCertificateManager({
@@ -53,7 +53,7 @@ async function nodeWith(tls: TlsFiles) {
     caKeyFile: null,
     user: null,
     clock: systemClock,
-    watch: { looks$: of(undefined), warnings: () => [] },
+    watch: { looks$, warnings: () => [] },
     follower: { demand$, run: async () => undefined as never, follow: async () => {} },
     cluster: () => {
       asked.members += 1;
@@ -101,6 +101,18 @@ test('of the requests that arrive during a read, only the latest is handled, and
   await isRead('drop-old');
   expect(read).toEqual([null, 'drop-new', 'drop-old']);
   expect(asked.members).toBe(read.length);
+});
+
+test('a reading after a renewal is reported even if it is unchanged', async () => {
+  const looks$ = new BehaviorSubject(undefined);
+  const { manager } = await nodeWith(await filesOfNode(), looks$);
+  const readings: unknown[] = [];
+  const reading = manager.readings$().subscribe((one) => readings.push(one));
+  onTestFinished(() => reading.unsubscribe());
+  await expect.poll(() => readings).toHaveLength(1);
+  await manager.renew([]);
+  looks$.next(undefined);
+  await expect.poll(() => readings).toEqual([readings[0], readings[0]]);
 });
 
 test('an etcd with unknown trusted CAs is restarted only for a CA rotation', async () => {
