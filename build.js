@@ -20,6 +20,7 @@ const files = [
     test: /\/src\/cli\/(help|status\/(status|metrics)|commands\/version)\.ts$/,
   },
   { name: 'node', test: /\/src\/(cli\/commands\/run|log\/create-log|node\/run)\.ts$/ },
+  { name: 'peers', test: /\/src\/(peers\/real-peers|discovery\/finder)\.ts$/ },
   { name: 'etcd-client', test: /\/src\/etcd\/client\/vendor\.ts$/ },
 ];
 

@@ -1,6 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
-import { ExponentialBackoff, type IBackoffFactory } from 'cockatiel';
+import type { IBackoffFactory } from 'cockatiel';
+// The rest of cockatiel would be loaded at every start.
+import { ExponentialBackoff } from 'cockatiel/dist/backoff/ExponentialBackoff.js';
 
 export interface Retrying {
   /** Cancels the retries immediately, with the signal's reason. */
