@@ -2,11 +2,8 @@ import { defineConfig } from 'vitest/config';
 import { bundledSimulation } from './test/support/bundled-simulation.ts';
 import SlowestFirst from './test/support/slowest-first.ts';
 
-/** These tests leave no state in the process, so their files can share one. */
-const statelessTests = [
-  'test/{simulation,replay}/**/*.test.ts',
-  'test/unit/{machines,simulation}/**/*.test.ts',
-];
+/** These files replace modules, so each needs its own process. Other pure tests share one. */
+const mockingTests = ['test/unit/{etcd/data-dir/check-data,preflight/free-space}.test.ts'];
 
 /**
  * `npm run test:faults`: tests that take minutes or need more than Node.js, git and apt. Every
@@ -50,17 +47,17 @@ export default defineConfig({
     sequence: { sequencer: SlowestFirst },
     projects: [
       {
+        plugins: [bundledSimulation()],
         test: {
           ...pure,
           name: 'pure',
-          include: ['test/{unit,architecture}/**/*.test.ts'],
-          exclude: statelessTests,
+          include: ['test/{unit,architecture,simulation,replay}/**/*.test.ts'],
+          exclude: mockingTests,
+          isolate: false,
+          setupFiles: ['test/support/restore-globals.ts'],
         },
       },
-      {
-        plugins: [bundledSimulation()],
-        test: { ...pure, name: 'pure-machines', include: statelessTests, isolate: false },
-      },
+      { test: { ...pure, name: 'pure-isolated', include: mockingTests } },
       {
         test: {
           ...real,

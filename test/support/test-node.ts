@@ -333,7 +333,8 @@ export function childEnvironment(): NodeJS.ProcessEnv {
       /^E2D_ETCD_(BIN_DIR|RELEASES_URL)$/.test(name) ||
       !/^(E2D|ETCD|ETCDCTL|VITEST|NODE_OPTIONS|NODE_EXTRA_CA_CERTS)/.test(name),
   );
-  return Object.fromEntries(kept);
+  // Ten etcds share two cores. With one thread each, they spend less time looking for work.
+  return { ...Object.fromEntries(kept), GOMAXPROCS: '1' };
 }
 
 function lastLines(text: string, count: number): string {
