@@ -1,6 +1,6 @@
 # /etc/e2d.yaml for each instance of a three-node Auto Scaling group, with TLS and backups. Replace
 # BUCKET with your bucket name; e2d does not start until you do. The instance role must be allowed
-# to read and write the bucket, and to list the instances (docs/discovery.md).
+# to read and write the bucket, and to list the instances (docs/operations/aws.md).
 data-dir: /var/lib/e2d/etcd
 etcd-cache-dir: /var/cache/e2d
 required-cluster-size: 3

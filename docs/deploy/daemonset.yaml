@@ -1,7 +1,7 @@
 # Runs e2d and etcd on each of three labelled machines:
 #   kubectl label node NAME e2d.example.com/member=true
 # Replace IMAGE with your image name and BUCKET with your bucket name; e2d does not start until you
-# do. The certificates come from the Secret e2d-tls. See README.md for how to create it.
+# do. The certificates come from the Secret e2d-tls. To create it, see docs/kubernetes.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: e2d, namespace: kube-system }

@@ -128,7 +128,9 @@ describe('the systemd units', () => {
 const manifests = ['daemonset.yaml', 'static-pod.yaml'];
 
 test('every example has a backup store placeholder, which e2d rejects until it is replaced', () => {
-  const pages = readFiles(/^docs\/deploy\/(README\.md|(?!backup-)[\w-]+\.yaml)$/);
+  const pages = readFiles(
+    /^docs\/(install\.md|operations\/systemd\.md|deploy\/(?!backup-)[\w-]+\.yaml)$/,
+  );
   const examples = pages.flatMap(({ text }) => [
     ...(text.match(/^required-cluster-size: .*\n(.*\n)*?(YAML|#.*)$/gm) ?? []),
     ...(text.match(/^ +env:\n( +(#|- \{).*\n)+/gm) ?? []),

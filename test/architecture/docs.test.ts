@@ -175,18 +175,20 @@ describe('docs/runbooks.md', () => {
   const lost = { quorum: { state: 'lost', sinceMs: 300_000, witnesses: [] } } as const;
   const { etcd, snapshots } = degraded;
   const failed = { ...snapshots?.proof, outcome: 'failed' };
+  const behind = { behindMs: 90_000, limitMs: 40_000, restorableRevision: 4700, checkedAgoMs: 0 };
 
   test.each<readonly [string, object]>([
-    ['One node dies', { members: [n1, n2, n3] }],
-    ['An etcd hangs', { etcd: { ...etcd, version: '3.6.14', state: 'unhealthy' } }],
-    ['Minority partition', lost],
-    ['Majority lost and coming back', lost],
-    ['The data of one member differs', { etcd: { ...etcd, alarms: ['corrupt'] } }],
-    ['The store fails', { snapshots: { ...snapshots, state: 'failing' } }],
-    ['A proof failed', { snapshots: { ...snapshots, proof: failed } }],
+    ['A node is down', { members: [n1, n2, n3] }],
+    ['etcd hangs', { etcd: { ...etcd, version: '3.6.14', state: 'unhealthy' } }],
+    ['Quorum is lost', lost],
+    ['Quorum is lost permanently', lost],
+    ['The database is full', { etcd: { ...etcd, alarms: ['nospace'] } }],
+    ['Members have different data', { etcd: { ...etcd, alarms: ['corrupt'] } }],
+    ['Backups are failing', { snapshots: { ...snapshots, health: behind } }],
+    ['A restore test failed', { snapshots: { ...snapshots, proof: failed } }],
   ])('quotes the status word for word: %s', (heading, change) => {
     const [, section = ''] = readProjectFile('docs/runbooks.md').split(`\n## ${heading}\n`);
-    const [, seen = ''] = /\*\*You see\*\*(.*)/.exec(section) ?? [];
+    const [, seen = ''] = /\*\*Symptom\.\*\*(.*)/.exec(section) ?? [];
     const quotes = seen.split('`').filter((text, at) => at % 2 === 1 && text.includes(' '));
     expect(quotes).not.toEqual([]);
     const shown = renderStatus({ ...degraded, ...change });

@@ -4,11 +4,11 @@ import { projectFolder } from '../architecture/project-files.ts';
 import { cutsOf, eachCatcher, type Guard, seedTestFile } from './guard.ts';
 import { guards, rulesWithoutGuards } from './guards.ts';
 
-export const tablePath = 'docs/guards.md';
+export const tablePath = 'test/reports/guards.md';
 
 const heading = `# Guards
 
-A safety rule is worth what enforces it, and what enforces it is worth what notices when it is gone. Below is every guard of the [safety rules](safety.md): what it asks, where it stands, and the test or the seed of the simulation that fails without it.
+A safety rule is worth what enforces it, and what enforces it is worth what notices when it is gone. Below is every guard of the [safety rules](../../docs/safety.md): what it asks, where it stands, and the test or the seed of the simulation that fails without it.
 
 \`\`\`sh
 npm run test:guards

@@ -1,8 +1,8 @@
 import { readFiles } from '../architecture/project-files.ts';
 
 /**
- * Returns the shell blocks of all pages by location, such as `docs/pki.md: Renewal`. Further blocks
- * under one heading are numbered: `docs/pki.md: A new cluster, 2`.
+ * Returns the shell blocks of all pages by location, such as `docs/tutorial.md: Restore`. Further
+ * blocks under one heading are numbered: `docs/tutorial.md: Restore, 2`.
  */
 export function printedBlocks(): ReadonlyMap<string, string> {
   const blocks = new Map<string, string>();

@@ -31,7 +31,7 @@ typed() {
     word=
     until [ -n "$word" ] || [ -e "$folder/over" ]; do
       sleep 0.2
-      word=$(sed -n 's/.*Type "\([^"]*\)" to go on.*/\1/p' "$folder/shown")
+      word=$(sed -n 's/.*Enter "\([^"]*\)" to confirm.*/\1/p' "$folder/shown")
     done
     # Nobody listens any more where nothing was asked.
     if [ -n "$word" ]; then echo "$word"; fi

@@ -46,7 +46,7 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
       unit,
     );
     await machine.run('systemctl enable --now etcd; etcdctl put a 1');
-    const block = printed('docs/moving/plain-etcd.md: Plain etcd');
+    const block = printed('docs/migration/plain-etcd.md: Migrate from plain etcd');
     const said = await machine.run(block.replace('--yes', '--yes --host 127.0.0.5'));
     expect(said).toContain('e2d looks after machine now.');
     const asked = 'etcdctl --endpoints 127.0.0.5:2379';
@@ -54,7 +54,7 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
       `until ${asked} member list | grep http://127.0.0.5:2380; do sleep 0.2; done`,
     );
     expect(await machine.run(`${asked} get --print-value-only a`)).toBe('1');
-    const back = await machine.run(printed('docs/moving/plain-etcd.md: The way back'));
+    const back = await machine.run(printed('docs/migration/plain-etcd.md: Undo'));
     expect(back).toContain('ActiveState=activating');
     expect(await machine.run(`${asked} get --keys-only --prefix /`)).toBe('');
     await endEtcd();
@@ -73,13 +73,13 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
     const asked = '/opt/first/etcdctl --endpoints 127.0.0.5:2379';
     await machine.run(`systemctl daemon-reload; systemctl enable --now e2d
       until ${asked} put a 2; do sleep 0.2; done; ${asked} put /_e2d/Cluster/1 gob`);
-    await machine.run(printed('docs/moving/first-e2d.md: The first e2d'));
+    await machine.run(printed('docs/migration/go-e2d.md: Adopt the members'));
     await machine.run(`cp /opt/e2d.service ${service}; systemctl daemon-reload`);
-    const block = printed('docs/moving/first-e2d.md: The first e2d, 2');
+    const block = printed('docs/migration/go-e2d.md: Adopt the members, 2');
     await machine.run(block.replace('--yes', '--yes --etcd-bin-dir /opt/first'));
     expect(await machine.run(`${asked} get --print-value-only a`)).toBe('2');
     expect(await machine.run('e2d status')).toMatch(/Node 5f3a91c2 .*\n.*\n.*etcd 3\.4\.23/);
-    await machine.run(printed('docs/moving/first-e2d.md: The way back'));
+    await machine.run(printed('docs/migration/go-e2d.md: Undo'));
     expect(await machine.run(`${asked} get --print-value-only a`)).toBe('2');
     await endEtcd();
   });
@@ -108,13 +108,13 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
     await machine.run('cat > /etc/kubernetes/manifests/etcd.yaml', pod);
     const asked = `etcdctl --endpoints https://127.0.0.6:2379 --cacert ${pki}/ca.crt --cert ${pki}/server.crt --key ${pki}/server.key`;
     await machine.run(`until ${asked} put a 3; do sleep 0.2; done`);
-    await machine.run(printed('docs/moving/kubeadm.md: The etcd of kubeadm'));
+    await machine.run(printed('docs/migration/kubeadm.md: Migrate from kubeadm'));
     expect(await machine.run(`${asked} get --print-value-only a`)).toBe('3');
-    await machine.run(printed('docs/moving/kubeadm.md: The next upgrade of Kubernetes'));
+    await machine.run(printed('docs/migration/kubeadm.md: Before the next Kubernetes upgrade'));
     await machine.run(`cd /etc/kubernetes/pki; systemctl start apiserver-etcd-client
       ! cmp apiserver-etcd-client.crt etcd/server.crt
       openssl verify -CAfile etcd/ca.crt apiserver-etcd-client.crt`);
-    await machine.run(printed('docs/moving/kubeadm.md: The way back'));
+    await machine.run(printed('docs/migration/kubeadm.md: Undo'));
     await machine.run(`until ${asked} get --print-value-only a | grep 3; do sleep 0.2; done`);
   });
 });

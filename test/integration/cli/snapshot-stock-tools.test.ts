@@ -10,7 +10,7 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { startEtcdCluster } from '../../support/etcd-launcher.ts';
 
 /** Operators rely on this page in an emergency, so these tests run its commands as printed. */
-const page = resolve(import.meta.dirname, '../../../docs/snapshots.md');
+const page = resolve(import.meta.dirname, '../../../docs/restore/without-e2d.md');
 const firstE2d = resolve(import.meta.dirname, '../../fixtures/e2d-go-snapshots');
 const folder = mkdtempSync(join(tmpdir(), 'e2d-stock-tools-'));
 const tools = process.env['E2D_ETCD_BIN_DIR'] ?? '';

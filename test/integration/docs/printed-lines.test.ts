@@ -65,7 +65,7 @@ const threeMachines = [
   'mkdir -p /var/lib/snapshots/e2d',
   start(5),
   start(6),
-  withStore(printed('docs/deploy/README.md: systemd')),
+  withStore(printed('docs/install.md: Other Linux with systemd')),
   'e2d status --wait',
 ];
 
@@ -78,7 +78,7 @@ const start3 = [start(5), start(6), 'systemctl start e2d'];
 
 /** Waits until the local node requires an operator because of `rule`. */
 function asksBy(rule: string): string {
-  return `until e2d status | tr '\\n' ' ' | grep 'awaitingOperator.*(rule ${rule})'; do sleep 1; done`;
+  return `until e2d status --verbose | tr '\\n' ' ' | grep 'awaitingOperator.*(rule ${rule})'; do sleep 1; done`;
 }
 
 /** The config file of a node with TLS, for commands that need more than the control socket. */
@@ -144,47 +144,66 @@ sleep 1000 & echo $! > "$folder/cke.pid"`;
 describe.skipIf(partitionBlocker() !== null)(
   'the commands in the docs, run on an isolated machine',
   () => {
-    test('the README starts three nodes and replaces a lost disk', async () => {
-      const block = printed('README.md: Three nodes on one machine');
-      expect(block).toContain('e2d etcd install && ');
-      // The machine has no network to download etcd from.
-      const said = await run([block.replace('e2d etcd install && ', '')]);
+    test('the tutorial starts three nodes, replaces a lost disk and restores a key', async () => {
+      const said = await run([
+        printed('docs/tutorial.md: Prepare')
+          // The machine has no network, and its own `e2d` function answers confirmation prompts.
+          .replace('e2d etcd install\n', '')
+          .replace(/^e2d\(\) .*$/m, ''),
+        printed('docs/tutorial.md: Start three nodes'),
+        printed('docs/tutorial.md: Start three nodes, 2'),
+        printed('docs/tutorial.md: Lose a disk'),
+        printed('docs/tutorial.md: Back up'),
+        // A busy machine may need longer than the fixed pause.
+        printed('docs/tutorial.md: Delete a key').replace(
+          'sleep 10',
+          'until e2d snapshot get-key greeting --at "$revision" > /dev/null; do sleep 1; done',
+        ),
+        printed('docs/tutorial.md: Restore'),
+        printed('docs/tutorial.md: Restore, 2'),
+        printed('docs/tutorial.md: Clean up'),
+      ]);
+      expect(said).toContain('healthy (3 of 3 voters healthy)');
       expect(said).toContain('All 3 members agree');
+      expect(said).toMatch(/^greeting\ngoodbye\n$/m);
     });
 
     test('the pages on certificates, the admin API, snapshots and logs work for one node', async () => {
-      const start = printed('docs/tls.md: TLS');
-      expect(printed('docs/pki.md: A new cluster, 2')).toBe(start);
-      const [, fromAfar = ''] = printed('docs/control.md: From other machines').split('\n');
+      const start = printed('docs/security/tls.md: Enable TLS');
+      expect(printed('docs/security/certificates.md: Create a CA and node certificates, 2')).toBe(
+        start,
+      );
+      const [, fromAfar = ''] = printed('docs/security/admin-api.md: Enable the admin API').split(
+        '\n',
+      );
       const recorded = join(projectFolder, 'test/replay/recordings/bootstrap');
       const said = await run([
         'cd /var/lib && mkdir snapshots node_exporter',
-        printed('docs/pki.md: A new cluster'),
+        printed('docs/security/certificates.md: Create a CA and node certificates'),
         'e2d pki issue --profile client --name vera --role viewer',
-        printed('docs/pki.md: Renewal'),
-        printed('docs/pki-rotation.md: How to'),
+        printed('docs/security/certificates.md: Renew certificates'),
+        printed('docs/security/ca-rotation.md: Steps'),
         'cp db1/* .',
         `cat > /etc/e2d.yaml <<'YAML'\n${options}YAML`,
         `${start.trimEnd()} 2> "$folder/node.log" &`,
         'e2d status --wait',
         fromAfar.replace('10.0.0.5', '10.0.0.4'),
         // `--watch` would run until it is interrupted.
-        printed('docs/inspect.md: Inspecting a live node').replace('e2d inspect --watch\n', ''),
-        printed('docs/metrics.md: Metrics'),
-        printed('docs/backup-stores.md: Check a store'),
-        // The last line is for a machine where e2d is stopped.
-        printed('docs/snapshots.md: Snapshots').replace(/^e2d snapshot restore .*$/m, ''),
+        printed('docs/debugging/README.md: Debug a node').replace('e2d inspect --watch\n', ''),
+        printed('docs/operations/monitoring.md: Monitor a cluster'),
+        printed('docs/backup/stores.md: Test the backup store'),
+        printed('docs/backup/snapshots.md: Manage snapshots'),
         'mkdir found; cp "$(ls -d snapshots/*Z-* | tail -n 1)/etcd.backup.gz" found; cd found',
-        `PATH="$E2D_ETCD_BIN_DIR:$PATH"\n${printed('docs/snapshots.md: Without e2d')}cd ..`,
-        printed('docs/runbooks.md: A snapshot encrypted with a lost key').replace('/safe/', ''),
+        `PATH="$E2D_ETCD_BIN_DIR:$PATH"\n${printed('docs/restore/without-e2d.md: Unencrypted snapshot')}cd ..`,
+        printed('docs/runbooks.md: The encryption key is missing').replace('/safe/', ''),
         ...['a', 'b', 'c'].map(
           (to, at) => `gunzip -c ${recorded}/n${at + 1}.jsonl.gz > ${to}.jsonl`,
         ),
         'gzip b.jsonl',
-        printed('docs/replay.md: Replaying event logs'),
+        printed('docs/debugging/replay.md: Replay event logs'),
         'export E2D_CA_KEY=ca.key',
-        printed('docs/pki-rotation.md: How to, 2'),
-        printed('docs/pki-rotation.md: How to, 3'),
+        printed('docs/security/ca-rotation.md: Steps, 2'),
+        printed('docs/security/ca-rotation.md: Steps, 3'),
       ]);
       expect(said).toContain('e2d_up');
     });
@@ -193,19 +212,19 @@ describe.skipIf(partitionBlocker() !== null)(
       const said = await run(
         [
           ...threeMachines,
-          printed('docs/runbooks.md: The path to etcdctl'),
-          printed('docs/runbooks.md: Hand over leadership before work on a machine'),
-          printed('docs/runbooks.md: A proof failed'),
+          printed('docs/runbooks.md: Find etcdctl'),
+          printed('docs/operations/maintenance.md: Transfer leadership'),
+          printed('docs/runbooks.md: A restore test failed'),
           'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
           'cd /var/lib',
-          ofTaken(printed('docs/runbooks.md: Bad data written by a client')),
-          ofTaken(printed('docs/runbooks.md: Bad data written by a client, 3')),
+          ofTaken(printed('docs/runbooks.md: Bad data was written')),
+          ofTaken(printed('docs/runbooks.md: Bad data was written, 2')),
           printed('docs/runbooks.md: The database is full'),
           printed('docs/runbooks.md: The database is full, 2'),
           'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
           // While gossip shows one of them as alive, "e2d recover" correctly proposes nothing.
           `until [ "$(e2d status --json | grep -o '"liveness": *"failed"' | wc -l)" = 2 ]; do sleep 1; done`,
-          printed('docs/runbooks.md: Majority lost for good'),
+          printed('docs/runbooks.md: Quorum is lost permanently'),
           start(5),
           start(6),
           'e2d status --wait',
@@ -226,7 +245,7 @@ describe.skipIf(partitionBlocker() !== null)(
           ...loseAll,
           ...start3,
           asksBy('S4'),
-          printed('docs/runbooks.md: With your word'),
+          printed('docs/runbooks.md: A restore needs approval'),
           // Wait until a machine has recorded a snapshot of the new lineage, which has higher
           // revisions.
           'until grep Z-001 /var/lib/e2d/mark-*; do sleep 0.1; done',
@@ -235,14 +254,14 @@ describe.skipIf(partitionBlocker() !== null)(
           'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
           ...start3,
           asksBy('S1'),
-          ofTaken(printed('docs/runbooks.md: The store lacks the newest snapshot')),
+          ofTaken(printed('docs/runbooks.md: The newest backup is missing')),
           'e2d status --wait',
           ...loseAll,
           // Delete the machines' own records too, so that they look like new machines.
           'rm -r /var/lib/e2d',
           ...start3,
           asksBy('S2'),
-          printed('docs/runbooks.md: A machine of before is missing'),
+          printed('docs/runbooks.md: An old member is missing'),
           'e2d status --wait',
         ],
         join(projectFolder, 'docs/deploy'),
@@ -257,31 +276,31 @@ describe.skipIf(partitionBlocker() !== null)(
       await run(
         [
           ...threeMachines,
-          printed('docs/cluster.md: A pause'),
-          printed('docs/cluster.md: A restart').replace('n2 ', ''),
-          printed('docs/room.md: By hand'),
+          printed('docs/operations/maintenance.md: Pause automatic changes'),
+          printed('docs/operations/maintenance.md: Restart etcd').replace('n2 ', ''),
+          printed('docs/operations/defragmentation.md: Defragment the database'),
           'kill -9 "$(cat "$folder/e2d.pid")"',
-          printed('docs/runbooks.md: An e2d is missing'),
+          printed('docs/runbooks.md: e2d is down'),
           back,
-          printed('docs/runbooks.md: Nodes do not find one another').replace(
+          printed('docs/runbooks.md: Nodes cannot find each other').replace(
             '10.0.0.1, 10.0.0.2, 10.0.0.3',
             '10.0.0.4, 10.0.0.5, 10.0.0.6',
           ),
           back,
           'systemctl stop e2d',
-          printed('docs/runbooks.md: One node dies'),
-          printed('docs/runbooks.md: Before you move data'),
-          printed('docs/runbooks.md: A disk is put back from an older copy'),
+          printed('docs/runbooks.md: A node is down'),
+          printed('docs/runbooks.md: Move data aside'),
+          printed('docs/runbooks.md: A disk was rolled back'),
           // The distribution's own etcd has taken the port first.
           'node -e "net.createServer().listen(2379)" & echo $! > "$folder/etcd.pid"',
           'systemctl start e2d',
           'until e2d status | grep S22; do sleep 1; done',
-          printed("docs/runbooks.md: Another program has etcd's port"),
+          printed("docs/runbooks.md: etcd's port is in use"),
           back,
           `systemctl stop e2d; mv ${disk} /var/lib/disk; mkdir ${disk}`,
           `echo "/var/lib/disk ${disk} none bind 0 0" >> /etc/fstab`,
           'systemctl start e2d',
-          `{ e2d status || true; } 2>&1 | grep 'To let it run: mount ${disk};'`,
+          `{ e2d status || true; } 2>&1 | grep 'To fix this: mount ${disk}[.]'`,
           printed('docs/runbooks.md: A disk is not mounted'),
           back,
           `systemctl stop e2d; umount ${disk}; rm -r /var/lib/disk/*; systemctl start e2d`,
@@ -307,7 +326,7 @@ describe.skipIf(partitionBlocker() !== null)(
           ...start3,
           asksBy('S6'),
           'taken=$(ls /var/lib/before | grep Z- | tail -n 1)',
-          ofTaken(printed('docs/runbooks.md: Ambiguous lineages')),
+          ofTaken(printed('docs/runbooks.md: The backup store holds several clusters')),
           'e2d status --wait',
         ],
         join(projectFolder, 'docs/deploy'),
@@ -376,20 +395,23 @@ describe.skipIf(partitionBlocker() !== null)(
           'lineage=$(e2d status --json | sed -n \'s/^ *"lineage": "\\(.*\\)",*/\\1/p\' | head -n 1)',
           'e2d_ordered() { node "$main" restore latest --yes --lineage "$lineage"; }',
           'e2d_ordered > "$folder/order.log" 2>&1 &',
-          'until e2d status | grep restoringFromSnapshot; do sleep 1; done',
-          printed('docs/runbooks.md: Bad data written by a client, 2'),
+          'until e2d status --json | grep restoringFromSnapshot; do sleep 1; done',
+          printed('docs/restore/README.md: Cancel a restore'),
           'e2d status --wait',
           'echo "etcd-version: 3.4" >> /etc/e2d.yaml',
           'minor=$("$E2D_ETCD_BIN_DIR/etcd" --version | sed -n "s/^etcd Version: \\([0-9]*[.][0-9]*\\).*/\\1/p")',
-          printed('docs/runbooks.md: Another version of etcd').replace('3.6', `'"$minor"'`),
+          printed('docs/runbooks.md: The etcd version is incompatible').replace(
+            '3.6',
+            `'"$minor"'`,
+          ),
           'e2d status --wait',
           'systemctl stop e2d',
           ...[5, 6].flatMap((host) => [ended(host), moved(host), byNew(start(host))]),
           'ip address flush dev lan; ip address add 10.0.1.4/24 dev lan',
           'sed -i "s/10[.]0[.]0[.]/10.0.1./g" /etc/e2d.yaml',
           'systemctl start e2d',
-          'until e2d status | grep "look for this member at its old address"; do sleep 1; done',
-          printed('docs/runbooks.md: All machines have other addresses')
+          'until e2d status | grep "expect this member at its old address"; do sleep 1; done',
+          printed('docs/runbooks.md: All addresses changed')
             .replaceAll('10.0.0.1', '10.0.0.4')
             .replace('eth0', 'lan'),
           'e2d status --wait',
@@ -410,21 +432,21 @@ describe.skipIf(partitionBlocker() !== null)(
          }
          etcd_at /var/lib/etcd 2379 2380 &
          etcd_at /var/lib/etcd-events 2479 2480 &`,
-          printed('docs/observe.md: Start it'),
-          printed('docs/observe.md: Several clusters on one machine'),
+          printed('docs/migration/observe.md: Start the observer'),
+          printed('docs/migration/observe.md: Several clusters on one machine'),
           'observed="--config /etc/e2d-observe.yaml"',
           `for of in "" -events; do
            until e2d status --json --config /etc/e2d-observe$of.yaml | grep standing.voting; do sleep 1; done
          done`,
           'e2d status $observed || true',
-          printed('docs/observe.md: Every morning, and after two weeks'),
-          printed('docs/observe.md: Go on, or remove it'),
+          printed('docs/migration/observe.md: Compare decisions'),
+          printed('docs/migration/observe.md: Remove the observer'),
           'systemctl stop e2d-observe-events; rm -r /var/lib/*-events',
           'ls /var/lib',
         ],
         join(projectFolder, 'docs/deploy'),
       );
-      expect(said).toContain('e2d only observes here');
+      expect(said).toContain('e2d is in observe mode');
       expect(said).toMatch(/the two never differed/);
       expect(said.trimEnd().split('\n').at(-1)).toBe('etcd');
     });
@@ -441,13 +463,13 @@ describe.skipIf(partitionBlocker() !== null)(
         [
           'mkdir -p /var/lib/snapshots/e2d /var/lib/snapshots/events',
           ...others('e2d', ''),
-          withStore(printed('docs/deploy/README.md: systemd')),
-          printed('docs/deploy/README.md: systemd, 2'),
+          withStore(printed('docs/install.md: Other Linux with systemd')),
+          printed('docs/install.md: Other Linux with systemd, 2'),
           ...others(
             'events',
             '--client-addr :2479 --peer-addr :2480 --gossip-addr :7990 --gossip-label events',
           ),
-          withStore(printed('docs/deploy/README.md: Several clusters on one machine')),
+          withStore(printed('docs/operations/systemd.md: Several clusters on one machine')),
           // Run as root without flags, this must show the cache that the service uses.
           'e2d etcd list',
           'e2d status --json',
@@ -458,14 +480,14 @@ describe.skipIf(partitionBlocker() !== null)(
         ],
         join(projectFolder, 'docs/deploy'),
       );
-      expect(said).toContain('The cache is /var/cache/e2d.');
+      expect(said).toContain('Cache directory: /var/cache/e2d\n');
       const ids = said.match(/"clusterId": ?"[0-9a-f]+"/g) ?? [];
       expect(new Set(ids).size, said).toBe(2);
     });
 
     test('the BOSH scripts start, stop and drain as monit and BOSH expect', async () => {
       const vcap = '/var/lib/vcap';
-      const options = /```yaml\n([\s\S]*?)```/.exec(pageOf('docs/from-bosh.md'))?.[1] ?? '';
+      const options = /```yaml\n([\s\S]*?)```/.exec(pageOf('docs/migration/bosh.md'))?.[1] ?? '';
       const own = withStore(options)
         .replace('e2d-1', 'e2d-0')
         .replace('host: 10.0.0.5', 'host: 10.0.0.4')
@@ -484,7 +506,7 @@ describe.skipIf(partitionBlocker() !== null)(
         start(6),
         `${ends('ctl start e2d')} & e2d status --wait`,
         `${ends('ctl start watch')} &`,
-        printed('docs/from-bosh.md: More machines, or fewer'),
+        printed('docs/migration/bosh.md: Scale'),
         // After e2d crashes, the new e2d reattaches to the running etcd.
         `etcd=$(pgrep -f "name=e2d-0|--name e2d-0" | head -n 1); kill -9 "$(cat ${vcap}/sys/run/e2d/e2d.pid)"`,
         `${ends('ctl start e2d')} & e2d status --wait; kill -0 "$etcd"`,
@@ -496,7 +518,7 @@ describe.skipIf(partitionBlocker() !== null)(
         `${ends('ctl stop watch')}; ${ends('ctl stop e2d')}; [ ! -e ${vcap}/sys/run/e2d/e2d.pid ]`,
         'if kill -0 "$etcd"; then exit 1; fi',
       ]);
-      expect(said).toContain('That is as many as it is to have.');
+      expect(said).toContain('That is already the desired size.');
     });
 
     test('the CKE page moves etcd to e2d with its certificates and users, and back', async () => {
@@ -509,10 +531,10 @@ describe.skipIf(partitionBlocker() !== null)(
         'until etcdctl endpoint health --cluster; do sleep 0.2; done',
         'etcdctl user add root --no-password; etcdctl user grant-role root root; etcdctl auth enable',
         'etcdctl put kept 1',
-        printed('docs/from-cke.md: Its etcd'),
+        printed('docs/migration/cke.md: Adopt the members'),
         'cp ca-server.crt etcd-ca.crt; for host in 4 5 6; do cp etcd-* pki$host; done',
         // Adoption starts the service only under real systemd, so start it explicitly.
-        withStore(printed('docs/from-cke.md: Its etcd, 2')).replace(
+        withStore(printed('docs/migration/cke.md: Adopt the members, 2')).replace(
           'e2d status --wait',
           'systemctl start e2d\ne2d status --wait',
         ),
@@ -523,17 +545,17 @@ describe.skipIf(partitionBlocker() !== null)(
          sed "/^\\(name\\|host\\):/s/[.]4$/.$host/; s|/var/lib/etcd-cke|/var/lib/cke$host|
            s|/etc/etcd/pki|/var/lib/pki$host|" /etc/e2d.yaml > $host.yaml
          there $host run --config /var/lib/$host.yaml 2> "$folder/$host.log" &
-         until e2d status | grep "10.0.0.$host  *alive"; do sleep 1; done
+         until e2d status --verbose | grep "10.0.0.$host  *alive"; do sleep 1; done
          e2d status --wait
        done`,
         'e2d snapshot save',
-        printed('docs/from-cke.md: Its commands'),
-        printed('docs/control-store.md: Orders that lie in the store'),
+        printed('docs/migration/cke.md: Commands and backups'),
+        printed('docs/migration/etcd-manager.md: Use etcd-manager-ctl commands'),
         // Run it as the CronJob does: with a host name and without a config file.
         `echo '10.0.0.5 cke-etcd' >> /etc/hosts; touch none.yaml
        e2d etcd local-backup --config none.yaml --client-addr cke-etcd:2379 --dir jobs --max-backups 1 \\
          $(sed -n 's/^\\([a-z-]*-\\(cert\\|key\\)\\): /--\\1=/p' /etc/e2d.yaml)`,
-        printed('docs/from-cke.md: The way back'),
+        printed('docs/migration/cke.md: Undo'),
         'until etcdctl endpoint health --cluster; do sleep 0.2; done',
         'etcdctl get kept',
       ]);

@@ -29,7 +29,7 @@ describe('a cluster that loses every process and disk is restored automatically'
     await expectRestored(cluster, shelf, lost);
   });
 
-  test('with unnamed nodes, as docs/deploy starts them', async () => {
+  test('with unnamed nodes, as docs/install.md starts them', async () => {
     const { shelf } = folderShelf();
     const cluster = clusterOn(shelf, 3);
     for (const node of cluster.nodes) node.name = null;

@@ -54,9 +54,9 @@ describe('e2d explain knows every term:', () => {
     expect(findTopics(id, topics)[0]).toMatchObject({ kind: 'log word', id, sentence });
   });
 
-  test('the log words match the list in the runbooks', () => {
-    const page = readFileSync('docs/runbooks.md', 'utf8');
-    const [, section = ''] = page.split(/^## What happened in the night$|^## Hand over/m);
+  test('the log words match the list in the manual', () => {
+    const page = readFileSync('docs/operations/monitoring.md', 'utf8');
+    const [, section = ''] = page.split(/^## Logs$|^## Remedies/m);
     const named = section.match(/(?<=^\| \w+ .*`)\w+\.\w+(?=`)/gm);
     expect(named?.toSorted()).toEqual(Object.keys(newsMeanings).sort());
   });

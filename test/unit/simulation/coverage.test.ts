@@ -28,7 +28,7 @@ function walked(): Coverage {
 
 /** The second cell of each row of a table of the page, by its first. */
 function rowsOf(title: string): ReadonlyMap<string, string> {
-  const page = readFileSync('docs/simulation-coverage.md', 'utf8').replaceAll('\\|', '|');
+  const page = readFileSync('test/reports/simulation-coverage.md', 'utf8').replaceAll('\\|', '|');
   const section = page.split('\n## ').find((part) => part.startsWith(`${title}\n`)) ?? '';
   const rows = section
     .split('\n')
@@ -179,7 +179,7 @@ const unreachable: readonly string[] = [
   'restore-from-snapshot.active.equipping #0 etcd.exited [etcdIsNotNeeded] → (stays)',
 ];
 
-const howTo = 'npm run simulate -- --seeds 450 --coverage docs/simulation-coverage.md';
+const howTo = 'npm run simulate -- --seeds 450 --coverage test/reports/simulation-coverage.md';
 
 test.each(Object.entries(checkedWalks))('a walk ends in its state: %s', (_, [walk, state]) => {
   expect(walk().state).toContain(state);
