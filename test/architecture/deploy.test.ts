@@ -139,7 +139,7 @@ test('every example has a backup store placeholder, which e2d rejects until it i
   expect(urls.length).toBeGreaterThanOrEqual(examples.length);
   expect(examples).toHaveLength(2 + manifests.length + 1);
   for (const url of urls) {
-    expect(() => parseStoreUrl(url)).toThrow('"BUCKET", which no bucket can be called');
+    expect(() => parseStoreUrl(url)).toThrow('invalid bucket name "BUCKET"');
   }
 });
 

@@ -49,6 +49,8 @@ function commandsOf(markdown: string): readonly (readonly string[])[] {
 function callsIn(markdown: string): readonly string[] {
   return [...markdown.matchAll(/^\s*```sh\n([\s\S]*?)^\s*```/gm)].flatMap(([, code = '']) =>
     code
+      // The tutorial keeps a revision in a shell variable.
+      .replaceAll('"$revision"', '1')
       .replaceAll('\\\n', ' ')
       .split(/\n|&&|\|\||[;|]/)
       .flatMap((line) => /^\s*(?:sudo |docker [^#]*? )?(e2d .*)$/.exec(line)?.[1] ?? []),

@@ -447,7 +447,7 @@ describe.skipIf(partitionBlocker() !== null)(
         join(projectFolder, 'docs/deploy'),
       );
       expect(said).toContain('e2d is in observe mode');
-      expect(said).toMatch(/the two never differed/);
+      expect(said).toMatch(/the other manager never disagreed/);
       expect(said.trimEnd().split('\n').at(-1)).toBe('etcd');
     });
 
