@@ -11,7 +11,8 @@ import { writeTable } from './table.ts';
  *   tsx test/guards/run.ts --write
  *
  * Exits 1 when a guard is not proven, or a test fails with all guards in place. `--seeds` looks
- * instead which of the simulation's seeds 1 to N notice, and `--write` only writes test/reports/guards.md.
+ * instead which of the simulation's seeds 1 to N notice, and `--write` only writes
+ * test/reports/guards.md.
  */
 async function main(args: readonly string[]): Promise<number> {
   if (args.includes('--write')) {
