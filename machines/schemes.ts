@@ -73,7 +73,7 @@ export function refuseOtherScheme(
       isSecure(peerUrl)
         ? takeAction(
             'change-flags',
-            'Restart this node without certificates, or migrate the cluster to TLS first (docs/tls.md).',
+            'Restart this node without certificates, or migrate the cluster to TLS first (docs/security/tls-migration.md).',
           )
         : enableTls(),
     ),

@@ -36,7 +36,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     exit: 1,
     sentence:
       'etcd authentication was not enabled, because it would lock out e2d or restrict no one.',
-    remedy: 'Fix the listed problems and run the command again. See docs/users.md.',
+    remedy: 'Fix the listed problems and run the command again. See docs/security/users.md.',
   },
   E2D_BAD_CERTIFICATE: {
     exit: 1,
@@ -293,7 +293,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_ROTATION_REFUSED: {
     exit: 1,
     sentence: 'The CA rotation was refused because a precondition is not met.',
-    remedy: 'Fix the reported problem and run the command again. See docs/pki-rotation.md.',
+    remedy: 'Fix the reported problem and run the command again. See docs/security/ca-rotation.md.',
   },
   E2D_SETTINGS_REFUSED: {
     exit: 1,
@@ -328,7 +328,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_UPGRADE_REFUSED: {
     exit: 1,
     sentence: 'There is no supported path from the running etcd version to the requested one.',
-    remedy: 'Choose a version that the message allows. See docs/upgrades.md.',
+    remedy: 'Choose a version that the message allows. See docs/operations/upgrade-etcd.md.',
   },
   E2D_USER_EXISTS: {
     exit: 1,

@@ -20,6 +20,6 @@ export const tlsCodes = {
   E2D_TLS_REFUSED: {
     exit: 1,
     sentence: 'The certificates, keys and CAs do not match.',
-    remedy: 'Fix the listed problems. See docs/tls.md for the requirements.',
+    remedy: 'Fix the listed problems. See docs/security/tls.md for the requirements.',
   },
 } satisfies Readonly<Record<string, CodeMeaning>>;

@@ -141,7 +141,7 @@ function unusable(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_GOSSIP_KEY',
     remedy:
-      'Run "e2d gossip-key generate" to create a key. See docs/gossip-keys.md to rotate keys.',
+      'Run "e2d gossip-key generate" to create a key. See docs/security/gossip.md to rotate keys.',
     cause,
   });
 }

@@ -5,7 +5,7 @@ export function versionRefused(why: string): E2dError {
   return new E2dError(`Cannot change the etcd version: ${why}.`, {
     code: 'E2D_UPGRADE_REFUSED',
     remedy:
-      'Run "e2d status --cluster" to see the running versions. See docs/upgrades.md for the ' +
+      'Run "e2d status --cluster" to see the running versions. See docs/operations/upgrade-etcd.md for the ' +
       'supported paths.',
   });
 }

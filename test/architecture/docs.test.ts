@@ -93,6 +93,13 @@ describe('documents', () => {
     expect(broken).toEqual([]);
   });
 
+  test('exist wherever the code refers to them', () => {
+    const missing = readFiles(/^(src|machines)\/.*\.ts$/).flatMap(({ text }) =>
+      (text.match(/\bdocs\/[\w/-]+\.md/g) ?? []).filter((page) => !exists(page)),
+    );
+    expect(missing).toEqual([]);
+  });
+
   test('use only scripts that package.json defines', () => {
     const manifest: unknown = JSON.parse(readProjectFile('package.json'));
     const scripts = Object.keys(Object(manifest).scripts ?? {});

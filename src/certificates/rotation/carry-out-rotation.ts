@@ -221,6 +221,6 @@ function refuse(problems: readonly string[]): void {
 function refusal(sentence: string, remedy?: string): E2dError {
   return new E2dError(sentence, {
     code: 'E2D_ROTATION_REFUSED',
-    remedy: remedy ?? 'Nothing was changed. See docs/pki-rotation.md for the prerequisites.',
+    remedy: remedy ?? 'Nothing was changed. See docs/security/ca-rotation.md for the prerequisites.',
   });
 }

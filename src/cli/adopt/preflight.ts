@@ -63,7 +63,7 @@ async function checkRestart(
     return [
       blocker(
         'adoption requires a restart, and no e2d service is installed to start etcd again.',
-        'Install the service first. See docs/deploy/README.md.',
+        'Install the service first. See docs/install.md.',
       ),
     ];
   }

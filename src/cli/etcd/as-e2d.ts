@@ -83,7 +83,7 @@ function withoutCertificates({ words }: Invocation['command']): E2dError {
       code: 'E2D_AUTH_UNSAFE',
       remedy:
         'Nothing was changed. Pass the flags, variables or --config that this node runs with. ' +
-        'If the node does not use TLS, see docs/users.md.',
+        'If the node does not use TLS, see docs/security/users.md.',
     },
   );
 }
@@ -95,7 +95,7 @@ function withoutUsers(): E2dError {
       code: 'E2D_AUTH_UNSAFE',
       remedy:
         'Nothing was changed. First configure --ca-cert and the certificates described in ' +
-        'docs/tls.md.',
+        'docs/security/tls.md.',
     },
   );
 }

@@ -219,7 +219,7 @@ async function oldAuthority(
 function withoutOldKey(): E2dError {
   return new E2dError('The key of the old CA is required to authorize the new CA.', {
     code: 'E2D_ROTATION_REFUSED',
-    remedy: 'Pass it with --old-ca-key. If the key is lost, see docs/pki-rotation.md.',
+    remedy: 'Pass it with --old-ca-key. If the key is lost, see docs/security/ca-rotation.md.',
   });
 }
 

@@ -145,6 +145,6 @@ function refuse(problems: readonly string[]): void {
   if (problems.length === 0) return;
   throw new E2dError(`Cannot enable authentication. Nothing was changed. ${problems.join(' ')}`, {
     code: 'E2D_AUTH_UNSAFE',
-    remedy: 'See docs/users.md for the prerequisites, then run the command again.',
+    remedy: 'See docs/security/users.md for the prerequisites, then run the command again.',
   });
 }

@@ -1,4 +1,4 @@
-// Reads an incident bundle (docs/incident-bundle.md). `e2d replay` uses this file too, so it must
+// Reads an incident bundle (docs/development/event-log.md). `e2d replay` uses this file too, so it must
 // depend on neither the DOM nor Node.js.
 
 export const bundleFormat = 'e2d-bundle';

@@ -1,4 +1,4 @@
-// Reads a recorded event log (docs/event-log.md) into the steps that the page shows.
+// Reads a recorded event log (docs/development/event-log.md) into the steps that the page shows.
 
 import type { Peer } from '../../../machines/facts.ts';
 import type { Reason } from '../../../machines/runtime/reason.ts';

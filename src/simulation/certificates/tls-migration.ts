@@ -28,7 +28,7 @@ function stepBefore(step: TlsStep): TlsStep {
 }
 
 /**
- * An operator migrates the cluster from plain HTTP to TLS, following docs/tls.md. The node that is
+ * An operator migrates the cluster from plain HTTP to TLS, following docs/security/tls-migration.md. The node that is
  * furthest behind goes next, and only while every member is healthy.
  */
 export const tlsMigration: Inject = (world) => {
