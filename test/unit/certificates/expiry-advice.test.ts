@@ -68,6 +68,6 @@ test('does not suggest a new CA if the file already has a longer-lived one', asy
   if (old === undefined) throw new Error('no certificate was made');
   const next = { ...old, notAfter: new Date(now.getTime() + 400 * dayMs) };
   expect(expiryAdvice({ ...file, certificates: [old, next] }, now)).toMatch(
-    /^the file has one that lasts longer/,
+    /^the file also has a CA that is valid for longer/,
   );
 });

@@ -41,7 +41,7 @@ test('does not warn when the certificates are in order', () => {
 test('reports why the restart for new CAs is blocked, while etcd trusts the old ones', () => {
   const run = refused();
   expect(warningsOf(run)).toEqual([
-    `etcd waits to be restarted for other authorities: ${refusal.sentence}`,
+    `etcd needs a restart to load the changed CAs, but ${refusal.sentence}`,
   ]);
   const same = { due: [], rotation: null, inFiles: 'x', inEtcd: 'x' };
   run.send({ type: 'certificates.read', atMs: 1, reading: same });
@@ -50,6 +50,6 @@ test('reports why the restart for new CAs is blocked, while etcd trusts the old 
 
 test('reports why a certificate was not renewed', () => {
   expect(warningsOf(reading({ due: ['peer'] }).fails('renewCertificates'))).toEqual([
-    'the certificates are not as they should be: renewCertificates failed',
+    'cannot update the certificates: renewCertificates failed',
   ]);
 });

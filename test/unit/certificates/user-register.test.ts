@@ -94,7 +94,7 @@ describe('e2d registers its etcd user in the cluster', () => {
     await passed(60_000);
     expect(entries()).toEqual(told('renewed'));
     expect(said).toEqual(
-      Array(2).fill('e2d is known to the cluster by the CN of its certificate.'),
+      Array(2).fill("Registered the CN of e2d's client certificate with the cluster."),
     );
   });
 
@@ -116,7 +116,7 @@ describe('e2d registers its etcd user in the cluster', () => {
   test('logging a failure once, and retrying every ten seconds', async () => {
     const { said, world, passed } = registering(new EtcdFault('permission', 'permission denied'));
     await passed(11_000);
-    expect(said).toEqual(['e2d cannot write to the cluster as its user.']);
+    expect(said).toEqual(['The etcd user of e2d cannot write to the cluster.']);
     world.fault = null;
     await passed(19_000);
     expect(world.puts).toBe(0);

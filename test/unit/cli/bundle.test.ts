@@ -66,7 +66,7 @@ describe('on a node whose e2d is down', () => {
     expect(exit).toBe(0);
     expect(out).toContain('event logs of 1 of 3 nodes');
     expect(out).toContain(`e2d replay ${bundle}\n`);
-    expect(out).toMatch(/No status: No e2d runs[\s\S]*Not collected: the admin API/);
+    expect(out).toMatch(/No status: e2d is not running[\s\S]*Not collected: the admin API/);
     expect(statSync(bundle).mode & 0o777).toBe(0o600);
     expect(readdirSync(directory)).toEqual(['incident.gz', 'n1']);
     const content = gunzipSync(readFileSync(bundle)).toString();
@@ -209,7 +209,7 @@ describe('through the admin API', () => {
       { name: 'n3', segments: 1, etcdLogLines: 1, hasConfig: true, ...warns(/clock is .* ahead/) },
       { name: 'old', hasStatus: true, segments: 0, ...warns(/too old/) },
       { name: 'odd', hasStatus: true, segments: 0, ...warns(/unknown format/) },
-      { source: peers[3]?.address, hasStatus: false, ...warns(/Nothing answers/) },
+      { source: peers[3]?.address, hasStatus: false, ...warns(/Connection refused/) },
     ]);
     expect(gunzipSync(readFileSync(bundle)).toString()).not.toContain('hunter');
     const { exit, out } = await callE2d('replay', bundle);
@@ -226,7 +226,7 @@ describe('through the admin API', () => {
       {
         hasStatus: false,
         segments: 0,
-        warnings: [expect.stringMatching(/gives no role\. .*e2d pki issue/)],
+        warnings: [expect.stringMatching(/grants no role\. .*e2d pki issue/)],
       },
     ]);
   });

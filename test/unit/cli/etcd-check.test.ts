@@ -35,11 +35,11 @@ test('reports no issues for the latest etcd and identical data', () => {
   expect(report.isSound).toBe(true);
   expect(text).toBe(
     [
-      'n1 runs etcd 3.5.33, and nothing is known against it.',
-      'n2 runs etcd 3.5.33, and nothing is known against it.',
-      'All members have the same data, at revision 812.',
+      'n1 runs etcd 3.5.33: no known issues.',
+      'n2 runs etcd 3.5.33: no known issues.',
+      'All members have the same data at revision 812.',
       '',
-      `This is what was known on ${knownOn}; a later e2d may know more.`,
+      `The list of known issues is from ${knownOn}. A newer e2d may know of more.`,
       '',
     ].join('\n'),
   );
@@ -52,11 +52,9 @@ test('lists known issues once per version, with the command that fixes them', ()
     ['3.5.33', 7],
   ]);
   expect(report.isSound).toBe(false);
-  expect(text).toContain(
-    'n2 runs etcd 3.5.32: 2 things are known against it, and 3.5.33 mends all of it.',
-  );
-  expect(text.match(/CVE-2026-73499 \(high\): .*; mended in 3\.5\.33/g)).toHaveLength(1);
-  expect(text).toContain('To mend all of it: e2d cluster set --etcd-version 3.5.33\n');
+  expect(text).toContain('n2 runs etcd 3.5.32: 2 known issues, fixed in 3.5.33.');
+  expect(text.match(/CVE-2026-73499 \(high\): .*; fixed in 3\.5\.33/g)).toHaveLength(1);
+  expect(text).toContain('To fix all of them, run: e2d cluster set --etcd-version 3.5.33\n');
 });
 
 test.each([
@@ -67,9 +65,9 @@ test.each([
       [null, null],
     ],
     [],
-    /n2 does not answer/,
+    /n2 is unreachable/,
   ],
-  ['an alarm', [['3.5.33', 7]], ['nospace'], /alarm nospace stands/],
+  ['an alarm', [['3.5.33', 7]], ['nospace'], /nospace alarm is active/],
   [
     'a member that differs',
     [
@@ -78,7 +76,7 @@ test.each([
       ['3.5.33', 7],
     ],
     ['corrupt'],
-    /data of n2 differs from that of most members, at revision 812: "e2d node replace n2"/,
+    /data on n2 differs from the majority at revision 812\. Run "e2d node replace n2"/,
   ],
   [
     'no majority',
@@ -87,7 +85,7 @@ test.each([
       ['3.5.33', 8],
     ],
     [],
-    /no majority has the same/,
+    /No majority agrees/,
   ],
 ] as const)('%s fails the check', (_, members, alarms, sentence) => {
   const { report, text } = checked(members, ...alarms);

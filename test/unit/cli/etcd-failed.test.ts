@@ -4,7 +4,7 @@ import { EtcdFault, toEtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 
 test('a lost quorum suggests saving a snapshot file instead of checking flags', () => {
   const { message, remedy } = etcdFailed(new EtcdFault('no-leader', 'etcdserver: no leader'));
-  expect(message).toContain('has no leader, and serves nothing that takes a quorum');
+  expect(message).toContain('has no leader, so requests that need quorum fail');
   expect(remedy).toContain('"e2d snapshot save --output FILE"');
   expect(remedy).not.toContain('--client-addr');
   const differing = etcdFailed(toEtcdFault(new Error('etcdserver: corrupt cluster')));

@@ -89,7 +89,7 @@ describe('a certificate is issued', () => {
   test('only until the CA expires, with a warning', async () => {
     const { lifeMs, err } = await issued('issue', 'shop');
     expect(lifeMs).toBeLessThanOrEqual(366 * 24 * hourMs);
-    expect(err).toMatch(/^Warning: the certificate ends with its authority, at 20/);
+    expect(err).toMatch(/^Warning: the certificate expires early, together with its CA, at 20/);
   });
 
   test('for root, valid for two hours', async () => {
@@ -116,9 +116,9 @@ describe('a certificate is issued', () => {
 
 describe('refuses', () => {
   test.each([
-    [['user-add'], /wrong number of arguments/],
-    [['user-add', 'shop'], /wrong number of arguments/],
-    [['user-add', 'shop', '/shop/', 'more'], /wrong number of arguments/],
+    [['user-add'], /Wrong number of arguments/],
+    [['user-add', 'shop'], /Wrong number of arguments/],
+    [['user-add', 'shop', '/shop/', 'more'], /Wrong number of arguments/],
     [['user-add', '', '/shop/'], /^e2d: bad etcd username: \n/],
     [['user-add', 'root', '/shop/'], /bad etcd username: root/],
     [['user-add', 'backup', '/shop/'], /bad etcd username: backup/],
@@ -126,14 +126,17 @@ describe('refuses', () => {
     [['user-add', 'etcd client', '/shop/'], /bad etcd username: etcd client/],
     [['user-add', 'shop', ''], /^e2d: bad etcd prefix: \n/],
     [['user-add', 'shop', '/shop/', '--e2d-user=x'], /not a flag/],
-    [['issue'], /wrong number of arguments/],
+    [['issue'], /Wrong number of arguments/],
     [['issue', 'root'], /bad etcd username: root\n.*root-issue/],
-    [['issue', 'etcd client'], /bad etcd username: etcd client\nNodes show/],
+    [
+      ['issue', 'etcd client'],
+      /bad etcd username: etcd client\nThis name is reserved for node certificates/,
+    ],
     [['issue', '../shop', '--output', 'file'], /bad etcd username: \.\.\/shop/],
     [['issue', '--ttl', '10s', 'shop'], /--ttl "10s" must be a duration from 1m/],
     [['root-issue', 'shop'], /takes no argument/],
     [['auth'], /needs one of enable, disable, status/],
-    [['auth', 'status', '--e2d-user', 'x'], /--e2d-user is for "e2d etcd auth enable" alone/],
+    [['auth', 'status', '--e2d-user', 'x'], /--e2d-user is only valid with "e2d etcd auth enable"/],
   ])('e2d etcd %j', async (args, sentence) => {
     const { exit, out, err } = await callE2d('etcd', ...args);
     expect({ exit, out }).toEqual({ exit: 2, out: '' });
@@ -143,12 +146,12 @@ describe('refuses', () => {
   test('to issue a certificate without a CA', async () => {
     const { exit, err } = await callE2d('etcd', 'root-issue');
     expect(exit).toBe(2);
-    expect(err).toMatch(/An authority is needed .*: give --ca-cert, --ca-key\./);
+    expect(err).toMatch(/Issuing certificates requires a CA\. Pass --ca-cert and --ca-key\./);
   });
 
   test('to enable authentication without certificates', async () => {
     const { exit, err } = await callE2d('etcd', 'auth', 'enable');
     expect(exit).toBe(1);
-    expect(err).toMatch(/was given no certificates, so that etcd cannot be asked/);
+    expect(err).toMatch(/requires TLS certificates to access etcd's users, and none were given/);
   });
 });

@@ -108,7 +108,8 @@ describe('a word is found', () => {
 
   test('or its candidates are listed if it is ambiguous', () => {
     expect(() => named('requesting')).toThrow(
-      '"requesting" could be join.active.requesting or remove-dead-then-rejoin.active.requesting.',
+      '"requesting" is ambiguous. It matches join.active.requesting and ' +
+        'remove-dead-then-rejoin.active.requesting.',
     );
     expect(named('joining.requesting')).toEqual(['state join.active.requesting']);
   });
@@ -119,7 +120,7 @@ describe('a word is found', () => {
     ['E2D_REFUSD', 'E2D_REFUSED'],
     ['gossip.chanegd', 'gossip.changed'],
   ])('%s is treated as a typo', (word, meant) => {
-    expect(() => named(word)).toThrow(`e2d knows nothing called "${word}". Did you mean ${meant}?`);
+    expect(() => named(word)).toThrow(`Unknown term "${word}". Did you mean ${meant}?`);
   });
 });
 
@@ -175,7 +176,7 @@ transitions it guards
     expect(await e2d('explain', 'xyzzy')).toEqual({
       exit: 2,
       out: '',
-      err: 'e2d: e2d knows nothing called "xyzzy".\n"e2d explain" lists all that can be explained.\n',
+      err: 'e2d: Unknown term "xyzzy".\nRun "e2d explain" to list all terms.\n',
     });
   });
 

@@ -50,7 +50,7 @@ afterEach(async () => {
 describe('e2d pki init', () => {
   test('creates a CA, and overwrites it only with --force', async () => {
     expect(await init()).toContain(
-      `Wrote ${at('ca.crt')} and its key ${at('ca.key')}: valid until`,
+      `Wrote ${at('ca.crt')} and its key ${at('ca.key')}, valid until`,
     );
     const first = await read('ca.crt');
     expect(first).toMatchObject({
@@ -60,8 +60,8 @@ describe('e2d pki init', () => {
     });
     const { exit, err } = await pki('init', ...authority());
     expect(exit).toBe(1);
-    expect(err).toContain(`because ${at('ca.crt')}, ${at('ca.key')} are there already`);
-    expect(err).toMatch(/, or replace them: e2d pki init .* --force$/m);
+    expect(err).toContain(`because ${at('ca.crt')}, ${at('ca.key')} already exist`);
+    expect(err).toMatch(/, or overwrite: e2d pki init .* --force$/m);
     expect((await read('ca.crt')).serial).toBe(first.serial);
     await init('--force', '--algorithm', 'rsa-2048', '--lifetime', '2y', '--name', 'mine');
     const second = await read('ca.crt');
@@ -74,7 +74,7 @@ describe('e2d pki init', () => {
   test.each([
     [['--lifetime', '5s'], 'from 10s to 100y'],
     [['--algorithm', 'dsa'], 'ecdsa-p256 or rsa-2048'],
-    [['--name', '../x'], 'a letter or digit first'],
+    [['--name', '../x'], 'starting with a letter or digit'],
   ])('refuses %j', async (flags, told) => {
     const { exit, err } = await pki('init', ...authority(), ...flags);
     expect(exit).toBe(2);
@@ -113,7 +113,7 @@ describe('e2d pki gencerts', () => {
     await writeFile(at('client.crt'), 'mine');
     const { exit, err } = await pki('gencerts', ...authority(), '--output-dir', dir);
     expect(exit).toBe(1);
-    expect(err).toContain(`because ${at('peer.key')}, ${at('client.crt')} are there already`);
+    expect(err).toContain(`because ${at('peer.key')}, ${at('client.crt')} already exist`);
     expect((await readdir(dir)).sort()).toEqual(['ca.crt', 'ca.key', 'client.crt', 'peer.key']);
   });
 
@@ -122,7 +122,7 @@ describe('e2d pki gencerts', () => {
     const flags = [...authority(), '--output-dir', dir, '--lifetime', '48h'];
     const { exit, err } = await pki('gencerts', ...flags, '--hosts', '10.0.0.5');
     expect(exit).toBe(0);
-    expect(err).toContain('the lifetime was cut short');
+    expect(err).toContain('the certificate lifetime was shortened');
     expect((await read('peer.crt')).notAfter).toEqual((await read('ca.crt')).notAfter);
   });
 
@@ -145,7 +145,7 @@ describe('e2d pki gencerts', () => {
     await writeFile(at('ca.key'), new CertificateAuthority().key);
     const { exit, err } = await pki('gencerts', ...authority(), '--output-dir', dir);
     expect(exit).toBe(1);
-    expect(err).toContain('The key of the authority does not belong to its certificate.');
+    expect(err).toContain('The CA key does not match the CA certificate.');
   });
 });
 
@@ -160,12 +160,15 @@ describe('e2d pki issue', () => {
   });
 
   test.each([
-    [[], '--profile is needed'],
-    [['--profile', 'server', '--role', 'viewer', '--hosts', 'a'], '--role is for people'],
-    [['--profile', 'peer', '--role', 'viewer', '--hosts', 'a'], '--role is for people'],
-    [['--profile', 'client', '--role', 'viewer'], '--name is needed'],
+    [[], '--profile is required'],
+    [
+      ['--profile', 'server', '--role', 'viewer', '--hosts', 'a'],
+      '--role requires --profile client',
+    ],
+    [['--profile', 'peer', '--role', 'viewer', '--hosts', 'a'], '--role requires --profile client'],
+    [['--profile', 'client', '--role', 'viewer'], '--name is required'],
     [['--profile', 'client', '--name', 'root'], 'e2d etcd root-issue'],
-    [['--profile', 'peer'], 'A peer certificate needs a host'],
+    [['--profile', 'peer'], 'A peer certificate requires at least one host'],
   ])('refuses %j', async (flags, told) => {
     await init();
     const { exit, err } = await pki('issue', ...authority(), '--output-dir', dir, ...flags);
@@ -196,7 +199,7 @@ describe('e2d pki renew', () => {
     const before = await readFile(at('server.crt'), 'utf8');
     const { exit, err } = await pki('renew', '--dir', dir);
     expect(exit).toBe(1);
-    expect(err).toContain(`${at('peer.crt')} cannot be renewed, and nothing was written`);
+    expect(err).toContain(`Cannot renew ${at('peer.crt')}, so nothing was written`);
     expect(await readFile(at('server.crt'), 'utf8')).toBe(before);
   });
 
@@ -206,7 +209,9 @@ describe('e2d pki renew', () => {
     await copyFile(at('client.crt'), at('alice.pem'));
     const flags = [...authority(), '--lifetime', '30d', at('alice.pem')];
     const alone = await pki('renew', ...flags);
-    expect(alone.err).toContain(`The key of ${at('alice.pem')} is not beside it.`);
+    expect(alone.err).toContain(
+      `Cannot find the key for ${at('alice.pem')} in the same directory.`,
+    );
     await copyFile(at('client.key'), at('alice-key.pem'));
     const told = await askE2d('pki', 'renew', ...flags);
     expect(told).toMatchObject({
@@ -254,13 +259,13 @@ describe('with the configuration of a node', () => {
     const [server, peer] = await serials();
     const own = await pki('renew', '--config', config);
     expect(own.exit).toBe(0);
-    expect(own.out).toMatch(/^Wrote .*server\.crt and its key .*own\.pem: valid until [^\n]*\n$/);
-    expect(own.err).toContain(`Warning: ${at('members/peer.crt')} is not renewed.`);
+    expect(own.out).toMatch(/^Wrote .*server\.crt and its key .*own\.pem, valid until [^\n]*\n$/);
+    expect(own.err).toContain(`Warning: ${at('members/peer.crt')} was not renewed.`);
     expect(own.err).toContain(`do: e2d pki renew --config ${config} --ca-key KEY`);
     const [renewed] = await serials();
     expect(await serials()).toEqual([expect.not.stringMatching(`^${server}$`), peer]);
     const others = await pki('renew', '--config', config, '--ca-key', at('members.key'));
-    expect(others.err).toContain(`Warning: ${at('server.crt')} is not renewed.`);
+    expect(others.err).toContain(`Warning: ${at('server.crt')} was not renewed.`);
     expect(await serials()).toEqual([renewed, expect.not.stringMatching(`^${peer}$`)]);
     await done('status', '--config', config);
   });
@@ -270,7 +275,7 @@ describe('with the configuration of a node', () => {
     const key = ['--ca-key', at('own.pem')];
     const { exit, out, err } = await pki('renew', '--config', config, ...key);
     expect({ exit, out }).toEqual({ exit: 1, out: '' });
-    expect(err).toMatch(/^e2d: The key of the authority does not belong to its certificate\.$/m);
+    expect(err).toMatch(/^e2d: The CA key does not match the CA certificate\.$/m);
   });
 
   test('keeps a key that is shared with a certificate that is not renewed', async () => {
@@ -294,7 +299,9 @@ describe('with the configuration of a node', () => {
     ];
     await writeFile(at('e2d.yaml'), `${lines.join('\n')}\n`);
     const key = await readFile(at('node.key'), 'utf8');
-    expect((await pki('status', '--config', at('e2d.yaml'))).out).toContain('does not belong to');
+    expect((await pki('status', '--config', at('e2d.yaml'))).out).toContain(
+      'does not match the certificate',
+    );
     await done('renew', '--config', at('e2d.yaml'));
     await done('status', '--config', at('e2d.yaml'));
     expect(await readFile(at('node.key'), 'utf8')).toBe(key);
@@ -344,18 +351,22 @@ describe('e2d pki status', () => {
     [
       'of nobody known',
       () => others.issue('x', ['10.0.0.5']).certificate,
-      /No authority of .*ca\.crt/,
+      /not signed by any CA in .*ca\.crt/,
     ],
-    ['not of its key', () => others.issue('x', ['10.0.0.5']).certificate, /does not belong to/],
+    [
+      'not of its key',
+      () => others.issue('x', ['10.0.0.5']).certificate,
+      /does not match the certificate/,
+    ],
     [
       'for another use',
       () => others.issue('x', [], { usages: ['client'] }).certificate,
-      /may not be used by a server/,
+      /cannot be used by a server/,
     ],
     [
       'none',
       () => '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n',
-      /cannot be read/,
+      /Cannot parse certificate 1/,
     ],
   ])('detects a certificate that is %s, and exits with 1', async (_, certificate, told) => {
     await init();
@@ -374,7 +385,7 @@ describe('e2d pki status', () => {
     await writeFile(at('ca.key'), others.key);
     const { exit, out } = await pki('status', '--dir', dir);
     expect(exit).toBe(1);
-    expect(out).toContain('The key of the authority does not belong to its certificate.');
+    expect(out).toContain('The CA key does not match the CA certificate.');
   });
 
   test('warns about what it cannot check, and about what expires soon', async () => {
@@ -385,7 +396,7 @@ describe('e2d pki status', () => {
     await writeFile(at('x.crt'), others.issue('x', ['10.0.0.5']).certificate);
     const { exit, err } = await pki('status', '--dir', dir);
     expect(exit).toBe(0);
-    expect(err).toContain('who signed the certificates is not checked');
-    expect((await pki('status', '--dir', at('nowhere'))).err).toContain('cannot be read');
+    expect(err).toContain('issuers are not verified');
+    expect((await pki('status', '--dir', at('nowhere'))).err).toContain('Cannot read');
   });
 });

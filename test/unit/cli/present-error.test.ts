@@ -41,8 +41,8 @@ test('stops printing circular causes', () => {
 
 test('an unexpected failure is reported as a bug', () => {
   expect(presentError(new TypeError('x is undefined'), { verbose: false })).toBe(
-    'e2d: unexpected failure: x is undefined\n' +
-      'This is a defect of e2d; --verbose shows where it happened.\n',
+    'e2d: unexpected failure: x is undefined\nThis is a bug in e2d. Run the command with ' +
+      '--verbose for a stack trace.\n',
   );
   expect(presentError('thrown text', { verbose: true })).toBe(
     'e2d: unexpected failure: thrown text\n',

@@ -113,6 +113,6 @@ describe('invalid arguments', () => {
 
 test('an old flag name is accepted with a warning', () => {
   expect(readArguments(['--healthcheck-timeout=1m'], options).warnings).toEqual([
-    '--healthcheck-timeout is the former name of --health-check-timeout; please use the new one.',
+    '--healthcheck-timeout is deprecated. Use --health-check-timeout instead.',
   ]);
 });

@@ -81,7 +81,7 @@ describe('the check', () => {
     expect(out).toContain('recorded state: active.running\n');
     expect(out).toMatch(/replayed state: active.running.\(.*membership.removing\b/);
     expect(out).toContain('recorded: none');
-    expect(out).toContain('replayed: start remove (S11: member c has been missing');
+    expect(out).toContain('replayed: start remove (S11: all checks have shown member c as down');
     const json = await replay('--format', 'json', 'doctored.jsonl');
     expect(json.exit).toBe(1);
     expect(JSON.parse(json.out)).toMatchObject({
@@ -103,7 +103,7 @@ describe('the check', () => {
   test.each([
     ['a state', '"state":"preparing"', '"state":"stopped"', 1],
     ['the header', '"e2d":"0.1.0"', '"e2d":"0.1.1"', 1],
-    ['a message', 'has been missing', 'has been absent', 66],
+    ['a message', 'all checks have shown', 'has been absent', 66],
     ['a hash', /,"hash":"\w+"/, '', 1],
   ])('fails if %s was edited in the file', async (_, before, after, seq) => {
     await writeFile(join(folder, 'edited.jsonl'), textOf(removalRun()).replace(before, after));
@@ -186,8 +186,8 @@ describe('--why', () => {
     expect(out).toContain('act by restart-existing, as decided at entry 2');
     expect(out).toContain('ownData = readable');
     expect(out).toContain('[removalIsDue] (S11)');
-    expect(out).toContain('S11: A member is removed only on lasting, independent evidence');
-    expect(out).toContain('start remove (S11: member c has been missing for 1 m');
+    expect(out).toContain('S11: A member is removed only on sustained, independent evidence');
+    expect(out).toContain('start remove (S11: all checks have shown member c as down for 1 m');
     expect(out).toMatch(/ suspicions: .* → /);
     const json = JSON.parse((await replay('--why', '66', '--format=json', 'removal.jsonl')).out);
     expect(json).toMatchObject({ seq: 66, decision: { rule: 'S9' }, decidedAtSeq: 2 });

@@ -87,20 +87,17 @@ describe('help', () => {
 
 describe('bad usage exits with 2, and prints the reason and a remedy', () => {
   test.each([
-    [['rnu'], 'e2d: e2d has no command "rnu". Did you mean run?', '"e2d help" lists'],
-    [['help', 'rnu'], 'e2d: e2d has no command "rnu". Did you mean run?', '"e2d help" lists'],
-    [['frobnicate', '-x'], 'e2d: e2d has no command "frobnicate".', '"e2d help" lists'],
+    [['rnu'], 'e2d: Unknown command "rnu". Did you mean run?', 'Run "e2d help" to list'],
+    [['help', 'rnu'], 'e2d: Unknown command "rnu". Did you mean run?', 'Run "e2d help" to list'],
+    [['frobnicate', '-x'], 'e2d: Unknown command "frobnicate".', 'Run "e2d help" to list'],
     [
       ['etcd'],
-      'e2d: "e2d etcd" needs another word: install, list, check, auth, user-add, issue, root-issue, local-backup or backup.',
-      '"e2d help" lists',
+      'e2d: "e2d etcd" needs a subcommand: install, list, check, auth, user-add, issue, ' +
+        'root-issue, local-backup or backup.',
+      'Run "e2d help" to list',
     ],
-    [
-      ['etcd', 'lsit'],
-      'e2d: e2d has no command "etcd lsit". Did you mean etcd list?',
-      '"e2d help"',
-    ],
-    [['--nmae'], 'e2d: e2d has no command "--nmae".', '"e2d help" lists'],
+    [['etcd', 'lsit'], 'e2d: Unknown command "etcd lsit". Did you mean etcd list?', '"e2d help"'],
+    [['--nmae'], 'e2d: Unknown command "--nmae".', 'Run "e2d help" to list'],
     [
       ['version', '--jsno'],
       'e2d: --jsno is not a flag of this command. Did you mean --json?',
@@ -113,12 +110,12 @@ describe('bad usage exits with 2, and prints the reason and a remedy', () => {
     ],
     [
       ['version', 'now'],
-      'e2d: "e2d version" takes no argument; "now" was given.',
+      'e2d: "e2d version" takes no arguments, but got "now".',
       '"e2d version --help"',
     ],
     [
       ['completion'],
-      'e2d: "e2d completion" needs one of bash, zsh, fish, none was given.',
+      'e2d: "e2d completion" needs one of bash, zsh, fish, but got no argument.',
       '"e2d completion --help"',
     ],
     [
@@ -128,14 +125,14 @@ describe('bad usage exits with 2, and prints the reason and a remedy', () => {
     ],
     [
       ['completion', 'bash', 'zsh'],
-      'e2d: "zsh" is one argument too many for "e2d completion".',
+      'e2d: Unexpected argument "zsh" for "e2d completion".',
       '"e2d completion --help"',
     ],
     [['run', '-n', '4'], 'e2d: -n "4" must be 1, 3, 5 or 7.', '"e2d run --help"'],
-    [['run', 'now'], 'e2d: "e2d run" takes no argument; "now" was given.', '"e2d run --help"'],
+    [['run', 'now'], 'e2d: "e2d run" takes no arguments, but got "now".', '"e2d run --help"'],
     [
       ['status', '--cluster', '--wait'],
-      'e2d: --wait and --cluster are not given together.',
+      'e2d: --wait and --cluster cannot be used together.',
       '"e2d status --help"',
     ],
     [['status', '--timeout=x'], /^e2d: --timeout "x" must be a duration/, '"e2d status --help"'],
@@ -156,8 +153,10 @@ describe('bad usage exits with 2, and prints the reason and a remedy', () => {
   test('all problems of a command line are reported at once', async () => {
     const { exit, err } = await e2d('run', 'now', '--bad', '-n2', '--name');
     expect(exit).toBe(2);
-    expect(err).toMatch(/^e2d: 4 things are wrong:\n {2}- --bad .*\n {2}- --name needs/);
-    expect(err).toMatch(/"now" was given\.\n {2}- -n "2" must be 1, 3, 5 or 7\.\n"e2d run --help"/);
+    expect(err).toMatch(/^e2d: Found 4 problems:\n {2}- --bad .*\n {2}- --name needs/);
+    expect(err).toMatch(
+      /but got "now"\.\n {2}- -n "2" must be 1, 3, 5 or 7\.\nRun "e2d run --help"/,
+    );
   });
 
   test('--verbose adds the error code and the stack', async () => {

@@ -108,7 +108,7 @@ describe('the snapshot views', () => {
       '?',
       '-',
       '?',
-      '(first e2d)',
+      '(original e2d)',
     ]);
     expect(rest).toEqual(['', 'One upload is not finished: half.', '']);
   });
@@ -116,7 +116,7 @@ describe('the snapshot views', () => {
   test('distinguish an empty store from unreadable snapshots', () => {
     const none = { entries: [], unknown: [], unfinished: [] };
     const where = { place: 'file:///x', nowMs: NOW_MS };
-    expect(renderSnapshots(none, where)).toBe('There is no snapshot in file:///x.\n');
+    expect(renderSnapshots(none, where)).toBe('There are no snapshots in file:///x.\n');
     const problem = 'Snapshot x is left out.';
     const unread = { id: 'x', isOwn: true, lineage: null, isBroken: false, problem };
     expect(renderSnapshots({ ...none, unknown: [unread] }, where)).toBe(
@@ -128,9 +128,13 @@ describe('the snapshot views', () => {
     const view = { place: 's3://b', nowMs: NOW_MS, chances: { sentence: 'No. It is so.' } };
     const text = renderSnapshot(own, view);
     expect(text).toMatch(/^stored +4 bytes, gzip, encrypted with key abc$/m);
-    expect(text).toMatch(/^proof +failed 1m ago .* with etcd 3\.6\.14 in 1\.5 s: Its hash is/m);
-    expect(text).toMatch(/^in the store +2048 bytes now$/m);
+    expect(text).toMatch(
+      /^restore test +failed 1m ago .* with etcd 3\.6\.14 in 1\.5 s: Its hash is/m,
+    );
+    expect(text).toMatch(/^stored size +2048 bytes$/m);
     expect(text).toMatch(/^restored\? +No\. It is so\.$/m);
-    expect(renderSnapshot(single, view)).toMatch(/^origin +the first e2d: its one object/m);
+    expect(renderSnapshot(single, view)).toMatch(
+      /^origin +the original e2d's single snapshot file/m,
+    );
   });
 });

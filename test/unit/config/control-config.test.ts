@@ -44,7 +44,7 @@ describe('the remote admin API', () => {
   test('is refused without TLS', async () => {
     for (const more of [{}, { 'control-ca-cert': 'people.crt' }]) {
       const told = await refusal({ flags: { 'control-addr': ':7981', ...more }, files });
-      expect(told).toContain('--control-addr is served by mutual TLS only, which needs --ca-cert');
+      expect(told).toContain('--control-addr requires mutual TLS. Set --ca-cert');
     }
   });
 
@@ -54,7 +54,7 @@ describe('the remote admin API', () => {
       /--control-ca-cert "\/srv\/missing.crt" cannot/,
     );
     const nowhere = { ...tls, 'control-addr': 'nowhere.example' };
-    expect(await refusal({ flags: nowhere, files })).toContain('has no address');
+    expect(await refusal({ flags: nowhere, files })).toContain('Cannot resolve the host');
   });
 
   test.each([
@@ -64,7 +64,7 @@ describe('the remote admin API', () => {
     ['127.0.0.1:2379', 'client-addr'],
   ])('%s conflicts with --%s', async (address, by) => {
     const told = await refusal({ flags: { ...tls, 'control-addr': address }, files });
-    expect(told).toContain(`--control-addr and --${by} are both`);
+    expect(told).toContain(`--control-addr and --${by} both use`);
   });
 
   test('a CA without an address causes a warning', async () => {

@@ -222,16 +222,18 @@ describe('warnings', () => {
 describe('refusals', () => {
   test('a loopback listener in a multi-node cluster', async () => {
     const flags = { ...three, 'client-addr': '127.0.0.1' };
-    expect(await refusal({ flags })).toMatch(/--client-addr is on the loopback address 127.0.0.1/);
+    expect(await refusal({ flags })).toMatch(/--client-addr uses the loopback address 127.0.0.1/);
   });
   test('a host name that resolves to loopback', async () => {
     const flags = { ...three, host: 'db1' };
     expect(await refusal({ flags, hosts: { db1: '127.0.1.1' } })).toMatch(
-      /--host names the host "db1", which is the loopback address 127.0.1.1/,
+      /The host "db1" of --host resolves to the loopback address 127.0.1.1/,
     );
   });
   test('a machine that has only a loopback address', async () => {
-    expect(await refusal({ flags: three, addresses: [] })).toMatch(/--host must say/);
+    expect(await refusal({ flags: three, addresses: [] })).toMatch(
+      /Set --host to the address to use/,
+    );
   });
   test('a conflict with the port of the second client listener', async () => {
     const flags = { 'client-addr': '10.0.0.5:1', 'peer-addr': '127.0.0.1:1' };

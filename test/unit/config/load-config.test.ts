@@ -146,17 +146,18 @@ describe('all problems are reported at once', () => {
       files: { '/srv/e2d.yaml': 'dataDir: /x\nlearner-timeout: 5\npeer-cert: p.crt\n' },
     });
     expect(message.split('\n')).toEqual([
-      '9 things are wrong:',
-      '  - E2D_BOOTSTRAP_ADDR is not a variable that e2d knows. Did you mean E2D_BOOTSTRAP_ADDRS?',
+      'Found 9 problems:',
+      '  - E2D_BOOTSTRAP_ADDR is not a known environment variable. Did you mean ' +
+        'E2D_BOOTSTRAP_ADDRS?',
       '  - dataDir in /srv/e2d.yaml is not an option. Did you mean data-dir?',
       expect.stringMatching(/^ {2}- learner-timeout in \/srv\/e2d.yaml "5" must be a duration/),
       expect.stringMatching(/^ {2}- E2D_LOG_LEVEL "loud" must be trace, /),
       expect.stringMatching(/^ {2}- --required-cluster-size 3 needs --bootstrap-addrs/),
-      expect.stringMatching(/^ {2}- peer-cert in \/srv\/e2d.yaml is given without --peer-key/),
+      expect.stringMatching(/^ {2}- peer-cert in \/srv\/e2d.yaml is set without --peer-key/),
       expect.stringMatching(
-        /^ {2}- peer-cert in \/srv\/e2d.yaml asks for TLS, which also needs --ca/,
+        /^ {2}- peer-cert in \/srv\/e2d.yaml turns on TLS, which also needs --ca/,
       ),
-      expect.stringMatching(/asks for TLS, which also needs --server-cert and --server-key/),
+      expect.stringMatching(/turns on TLS, which also needs --server-cert and --server-key/),
       expect.stringMatching(/^ {2}- peer-cert in \/srv\/e2d.yaml "\/srv\/p.crt" cannot be read/),
     ]);
   });
@@ -201,23 +202,21 @@ describe('TLS', () => {
   test.each([
     [
       left('ca-cert'),
-      '--server-cert asks for TLS, which also needs --ca-cert: nobody could be told from a stranger.',
+      '--server-cert turns on TLS, which also needs --ca-cert to verify certificates.',
     ],
-    [left('server-cert'), '--server-key is given without --server-cert.'],
-    [left('server-key'), '--server-cert is given without --server-key.'],
-    [left('peer-cert'), '--peer-key is given without --peer-cert.'],
-    [left('peer-key'), '--peer-cert is given without --peer-key.'],
-    [
-      { ...allTlsFiles, 'client-cert': 'client.crt' },
-      '--client-cert is given without --client-key.',
-    ],
+    [left('server-cert'), '--server-key is set without --server-cert.'],
+    [left('server-key'), '--server-cert is set without --server-key.'],
+    [left('peer-cert'), '--peer-key is set without --peer-cert.'],
+    [left('peer-key'), '--peer-cert is set without --peer-key.'],
+    [{ ...allTlsFiles, 'client-cert': 'client.crt' }, '--client-cert is set without --client-key.'],
     [
       left('server-cert', 'server-key'),
-      '--ca-cert asks for TLS, which also needs --server-cert and --server-key: etcd could show nothing to its clients.',
+      '--ca-cert turns on TLS, which also needs --server-cert and --server-key for client ' +
+        'connections.',
     ],
     [
       left('peer-cert', 'peer-key'),
-      '--ca-cert asks for TLS, which also needs --peer-cert and --peer-key: etcd could show nothing to the other members.',
+      '--ca-cert turns on TLS, which also needs --peer-cert and --peer-key for peer connections.',
     ],
   ])('an incomplete set of files has a specific message: %#', async (flags, sentence) => {
     expect(await refusal({ flags, files: readableTlsFiles })).toBe(sentence);
@@ -234,7 +233,7 @@ describe('TLS', () => {
     const config = await load({ flags, files: readableTlsFiles });
     expect(config.tls?.clientCertAuth).toBe(false);
     expect(config.warnings).toEqual([
-      expect.stringMatching(/^Clients of etcd are asked for no certificate, because --client-cert/),
+      expect.stringMatching(/^etcd does not require client certificates, because --client-cert/),
     ]);
   });
 
@@ -288,11 +287,11 @@ describe('the config file', () => {
   });
 
   test.each([
-    ['- name', /must be a list of "option: value" lines/],
-    ['name', /must be a list of "option: value" lines/],
-    ['name: [a, b]', /name in .* must be .*, and a single value/],
-    ['name: {a: b}', /and a single value/],
-    ['config: other.yaml', /config in .* is not allowed in a file/],
+    ['- name', /must contain "option: value" lines/],
+    ['name', /must contain "option: value" lines/],
+    ['name: [a, b]', /name in .* must be a single value: ./],
+    ['name: {a: b}', /must be a single value/],
+    ['config: other.yaml', /config in .* is not allowed in a config file/],
     ['name: a\nname: b', /line 2 gives name a second time/],
     ['name: &x [*x]\n', /cannot be read \(Alias resolution is disabled\)/],
     ['name: a\n  b: c', /is not valid YAML/],
@@ -308,7 +307,10 @@ describe('the config file', () => {
 describe('accepted with a warning', () => {
   const warningsOf = async (flags: Record<string, string>) => (await load({ flags })).warnings;
   test.each([
-    [{ 'etcd-extra-args': '--unsafe-no-fsync' }, /--unsafe-no-fsync, with which etcd may lose/],
+    [
+      { 'etcd-extra-args': '--unsafe-no-fsync' },
+      /--unsafe-no-fsync, which can make etcd lose writes/,
+    ],
   ])('%j', async (flags, expected) => {
     const warnings = await warningsOf(flags as Record<string, string>);
     expect(warnings).toEqual([expect.stringMatching(expected)]);
@@ -322,8 +324,8 @@ describe('accepted with a warning', () => {
       E2D_PORT: 'tcp://10.0.0.1:1',
     };
     expect((await load({ env })).warnings).toEqual([
-      'E2D_OF_OUR_SCRIPTS is not a variable that e2d knows; it is ignored.',
-      'E2D_PORT is not a variable that e2d knows; it is ignored.',
+      'E2D_OF_OUR_SCRIPTS is not a known environment variable and is ignored.',
+      'E2D_PORT is not a known environment variable and is ignored.',
     ]);
   });
 });
@@ -331,12 +333,14 @@ describe('accepted with a warning', () => {
 describe('contradictory settings are refused', () => {
   test('other nodes with a cluster size of one, which would create separate clusters', async () => {
     const message = await refusal({ flags: { 'bootstrap-addrs': '10.0.0.6,10.0.0.7' } });
-    expect(message).toMatch(/give -n 3 .* or leave --bootstrap-addrs out/);
+    expect(message).toMatch(/Set -n to 3, .* or omit --bootstrap-addrs/);
   });
 
   test('peer discovery without a cluster size', async () => {
     const flags = { 'peer-discovery': 'dns:etcd.internal' };
-    expect(await refusal({ flags })).toMatch(/--peer-discovery looks for .* give -n 3 .* or -n 1/);
+    expect(await refusal({ flags })).toMatch(
+      /--peer-discovery is set, but the cluster size is not\. Set -n to 3, .* or use -n 1/,
+    );
     const alone = await load({ flags: { ...flags, 'required-cluster-size': '1' } });
     expect(alone.requiredSize).toBe(1);
     const files = { '/state/identity.json': '{}' };
@@ -380,7 +384,7 @@ describe('without --config, the config file', () => {
 
   test('cannot be selected by both --config and --cluster-name', async () => {
     const flags = { 'cluster-name': 'events', config: '/etc/e2d.yaml' };
-    expect(await refusal({ flags, files })).toContain('both name a file');
+    expect(await refusal({ flags, files })).toContain('both select a config file');
   });
 
   test('is an error if it exists but is unreadable, unless the command is not about a node', async () => {
@@ -395,7 +399,8 @@ describe('without --config, the config file', () => {
     const values = (isOfNode: boolean) =>
       loadValues({ help: 'e2d status --help', flags, isOfNode }, denied);
     await expect(values(true)).rejects.toThrow(
-      "This machine's /etc/e2d.yaml cannot be read (EACCES: permission denied); ask as root",
+      'The default config file /etc/e2d.yaml cannot be read (EACCES: permission denied). ' +
+        'Run the command as root',
     );
     expect((await values(false))['data-dir']).toBe('data');
   });
@@ -410,7 +415,7 @@ describe('a resource that does not exist yet is awaited', () => {
     const flags = commandLine({ 'gossip-key-file': '/etc/gossip.key' });
     await expect(loadConfig(flags, { ...environment({}), readFile })).rejects.toMatchObject({
       code: 'E2D_NOT_READY',
-      message: expect.stringContaining('denied): user ann must be able to.'),
+      message: expect.stringContaining('denied). Give user ann read access.'),
     });
   });
 

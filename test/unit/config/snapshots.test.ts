@@ -51,7 +51,9 @@ describe('with a URL', () => {
     const flags = { 'snapshot-schedule': '0 8-18 * * 1-5' };
     expect(await snapshotsOf(flags)).toMatchObject({ intervalMs: 62 * 3_600_000 });
     const wrong = { 'snapshot-backup-url': 's3://bucket', 'snapshot-schedule': '0 25 * * *' };
-    expect(await refusal({ flags: wrong })).toMatch(/"0 25 \* \* \*" must be five fields of cron/);
+    expect(await refusal({ flags: wrong })).toMatch(
+      /"0 25 \* \* \*" must be a five-field cron expression/,
+    );
   });
 
   test('every option can be set', async () => {
@@ -97,8 +99,8 @@ describe('with a URL', () => {
       },
     });
     expect(await warningsOf({ ...url, ...flags })).toEqual([
-      expect.stringMatching(/^--do-spaces-key has no effect on a store of another service/),
-      expect.stringMatching(/^--do-spaces-secret has no effect on a store of another service/),
+      expect.stringMatching(/^--do-spaces-key has no effect on this type of backup store/),
+      expect.stringMatching(/^--do-spaces-secret has no effect on this type of backup store/),
     ]);
   });
 
@@ -164,8 +166,8 @@ describe('keys', () => {
   test('contradictory encryption flags are refused', async () => {
     const flags = { 'snapshot-encryption': 'false', 'snapshot-encryption-key-file': 'own.key' };
     expect(await refusal({ flags: { ...url, ...flags }, files })).toBe(
-      '--snapshot-encryption false contradicts --snapshot-encryption-key-file, ' +
-        'which asks for encryption.',
+      '--snapshot-encryption false conflicts with --snapshot-encryption-key-file, which ' +
+        'turns encryption on.',
     );
   });
 });
@@ -173,7 +175,9 @@ describe('keys', () => {
 test.each([{ 'snapshot-interval': '1m' }, { 'restore-policy': 'manual' }])(
   '%j without a backup store is refused, because the operator expects snapshots',
   async (flags) => {
-    expect(await refusal({ flags })).toMatch(/without --snapshot-backup-url, so that there would/);
+    expect(await refusal({ flags })).toMatch(
+      /without --snapshot-backup-url, so no snapshots would be taken/,
+    );
   },
 );
 
@@ -196,7 +200,7 @@ describe('warns about options that have no effect', () => {
   test('cloud options with a directory store', async () => {
     const folder = { 'snapshot-backup-url': 'file:///backup', 'snapshot-interval': '2m' };
     expect(await warningsOf({ ...folder, 's3-region': 'eu-central-1' })).toEqual([
-      '--s3-region has no effect on snapshots in a folder.',
+      '--s3-region has no effect on a file:// backup store.',
     ]);
   });
 
@@ -209,7 +213,7 @@ describe('warns about options that have no effect', () => {
   test('compression with encryption', async () => {
     const flags = { ...url, 'snapshot-compression': 'true' };
     expect(await warningsOf({ ...flags, 'snapshot-encryption-key-file': 'own.key' })).toEqual([
-      '--snapshot-compression has no effect on snapshots that are encrypted.',
+      '--snapshot-compression has no effect on encrypted snapshots.',
     ]);
   });
 });
@@ -234,7 +238,7 @@ describe('a command without a node', () => {
     const error = await configOf({}).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(E2dError);
     expect(error).toMatchObject({
-      message: 'No --snapshot-backup-url says where the snapshots are.',
+      message: 'No backup store is configured.',
       exit: 2,
       code: 'E2D_BAD_CONFIG',
     });
@@ -243,7 +247,7 @@ describe('a command without a node', () => {
   test('validates the snapshot options', async () => {
     const error = await configOf({ ...url, 'do-spaces-key': 'D1' }).catch((thrown) => thrown);
     expect(error).toMatchObject({
-      message: '--do-spaces-key needs --do-spaces-secret beside it.',
+      message: '--do-spaces-key also needs --do-spaces-secret.',
       exit: 2,
       remedy: expect.stringContaining('e2d snapshot list --help'),
     });
@@ -253,7 +257,7 @@ describe('a command without a node', () => {
     const values = await loadValues({ help: 'h', flags: commandLine() }, surrounding);
     const given = { ...values, 'snapshot-backup-url': '/backup' };
     expect(() => snapshotConfigOf(given, surrounding)).toThrow(
-      /^--snapshot-backup-url cannot be used\. The store URL "\/backup" is not the address/,
+      /^--snapshot-backup-url cannot be used\. The backup store URL "\/backup" is not supported/,
     );
   });
 });

@@ -13,15 +13,15 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   name: [
     ['a,b', /letters, digits/],
     ['a=b', /letters, digits/],
-    ['-a', /a letter or digit first/],
+    ['-a', /starting with a letter or digit/],
     ['a'.repeat(64), /at most 63/],
   ],
   'data-dir': [
-    ['da\u0000ta', /path of a directory/],
+    ['da\u0000ta', /a directory path/],
     [`/${'x'.repeat(120)}`, /control socket .* longer than/],
   ],
   'state-dir': [
-    ['st\u0007ate', /path of a directory/],
+    ['st\u0007ate', /a directory path/],
     [`/${'x'.repeat(120)}`, /control socket .* longer than/],
   ],
   host: [
@@ -29,7 +29,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['0.0.0.0', /other machines can reach/],
     ['::', /other machines can reach/],
     ['10.0.0.300', /IP address or a host name/],
-    ['no-such-host', /has no address/],
+    ['no-such-host', /Cannot resolve the host "no-such-host"/],
   ],
   'client-addr': [
     ['10.0.0.5:0', /an address such as/],
@@ -49,9 +49,9 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   ],
   'control-addr': [
     ['10.0.0.5:0', /an address such as/],
-    [':7981', /served by mutual TLS only/],
+    [':7981', /requires mutual TLS/],
   ],
-  'control-ca-cert': [['c\u0007a', /path of a file/]],
+  'control-ca-cert': [['c\u0007a', /a file path/]],
   'http-addr': [['a b', /must be an address/]],
   'on-exit': [['stop', /stop-etcd, keep-etcd or leave/]],
   'required-cluster-size': [
@@ -96,36 +96,36 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   ],
   'ca-cert': [
     ['/none.crt', /"\/none.crt" cannot be read \(ENOENT/],
-    ['/none.crt', /also needs --server-cert and --server-key: etcd could show nothing to its c/],
-    ['/none.crt', /also needs --peer-cert and --peer-key: etcd could show nothing to the other/],
+    ['/none.crt', /also needs --server-cert and --server-key for client connections/],
+    ['/none.crt', /also needs --peer-cert and --peer-key for peer connections/],
   ],
   'ca-key': [['/none.key', /cannot be read/]],
-  'peer-ca-cert': [['/none.crt', /also needs --ca-cert: nobody could be told from a stranger/]],
+  'peer-ca-cert': [['/none.crt', /also needs --ca-cert to verify certificates/]],
   'server-cert': [
-    ['/none.crt', /--server-cert is given without --server-key/],
-    ['/none.crt', /also needs --ca-cert: nobody could/],
+    ['/none.crt', /--server-cert is set without --server-key/],
+    ['/none.crt', /also needs --ca-cert to verify certificates/],
     ['/none.crt', /also needs --peer-cert and --peer-key/],
   ],
-  'server-key': [['/none.key', /--server-key is given without --server-cert/]],
-  'peer-cert': [['/none.crt', /--peer-cert is given without --peer-key/]],
-  'peer-key': [['/none.key', /--peer-key is given without --peer-cert/]],
-  'client-cert': [['/none.crt', /--client-cert is given without --client-key/]],
-  'client-key': [['/none.key', /--client-key is given without --client-cert/]],
+  'server-key': [['/none.key', /--server-key is set without --server-cert/]],
+  'peer-cert': [['/none.crt', /--peer-cert is set without --peer-key/]],
+  'peer-key': [['/none.key', /--peer-key is set without --peer-cert/]],
+  'client-cert': [['/none.crt', /--client-cert is set without --client-key/]],
+  'client-key': [['/none.key', /--client-key is set without --client-cert/]],
   'tls-migration': [
     ['finish', /prepare or switch/],
-    ['switch', /--tls-migration is given without TLS: give --ca-cert/],
+    ['switch', /--tls-migration is set without TLS\. Also set --ca-cert/],
   ],
   'client-cert-auth': [
     ['on', /must be true or false/],
-    ['true', /--client-cert-auth is given without TLS, so that nobody would be asked/],
+    ['true', /--client-cert-auth is set without TLS, so no client certificate would be checked/],
   ],
   'gossip-key-file': [['/none.key', /--gossip-key-file "\/none.key" cannot be read/]],
-  'etcd-bin-dir': [['b\u0000in', /path of a directory/]],
-  'etcd-cache-dir': [['c\u0000', /path of a directory/]],
+  'etcd-bin-dir': [['b\u0000in', /a directory path/]],
+  'etcd-cache-dir': [['c\u0000', /a directory path/]],
   'etcd-version': [
-    ['3', /a version of etcd such as/],
-    ['3.6.x', /a version of etcd/],
-    ['latest', /a version of etcd/],
+    ['3', /an etcd version such as/],
+    ['3.6.x', /an etcd version/],
+    ['latest', /an etcd version/],
   ],
   'etcd-releases-url': [
     ['mirror.example', /URL that begins with https:\/\/ or http:\/\//],
@@ -133,15 +133,15 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['https://', /URL that begins with/],
   ],
   'etcd-extra-args': [
-    ['max-txn-ops=256', /flags of etcd/],
-    ['--max-txn-ops="256', /flags of etcd/],
-    ['--force-new-cluster', /--force-new-cluster is set by e2d itself/],
-    ['--metrics=basic --name x', /--name is set by e2d itself/],
+    ['max-txn-ops=256', /etcd flags separated by spaces/],
+    ['--max-txn-ops="256', /etcd flags separated by spaces/],
+    ['--force-new-cluster', /--force-new-cluster is managed by e2d/],
+    ['--metrics=basic --name x', /--name is managed by e2d/],
   ],
   'etcd-pass-env': [
-    ['ETCD-X', /names of environment variables/],
-    ['A B', /names of environment variables/],
-    ['ETCD_FORCE_NEW_CLUSTER', /--force-new-cluster is set by e2d itself/],
+    ['ETCD-X', /environment variable names/],
+    ['A B', /environment variable names/],
+    ['ETCD_FORCE_NEW_CLUSTER', /--force-new-cluster is managed by e2d/],
   ],
   'peer-discovery': [
     ['azure', /must be aws-autoscaling-group, ec2-tags:KEY=VALUE/],
@@ -151,28 +151,28 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   ],
   zone: [['a b', /must be/]],
   'k8s-endpoints': [
-    ['etcd', /must be the namespace and the name of a service/],
+    ['etcd', /must be a namespace and a service name/],
     ['kube-system/ETCD', /such as kube-system\/etcd/],
   ],
   'do-access-token': [['a\nb', /text without control characters/]],
   'snapshot-backup-url': [
     ['/var/backup', /must be a URL that begins with file:\/\/, s3:\/\/, azblob:\/\/, gs:/],
     ['http://nyc3.digitaloceanspaces.com/bucket', /begins with file:\/\//],
-    ['file://', /cannot be used\. The store URL "file:\/\/" names no folder\. Use file/],
-    ['s3://bucket/key?region=x', /cannot be used\. .* "s3:\/\/bucket\/key" holds a query/],
-    ['s3://ann:x@bucket/key', /cannot be used\. .* "s3:\/\/bucket\/key" holds a user name/],
-    ['https://store.example/bucket', /cannot be used\. .* use s3:.* and --s3-endpoint/],
+    ['file://', /cannot be used\. The backup store URL "file:\/\/" has no directory\. Use file/],
+    ['s3://bucket/key?region=x', /cannot be used\. .* "s3:\/\/bucket\/key" contains a query/],
+    ['s3://ann:x@bucket/key', /cannot be used\. .* "s3:\/\/bucket\/key" contains a user name/],
+    ['https://store.example/bucket', /cannot be used\. .* use s3:.* with --s3-endpoint/],
   ],
   'snapshot-interval': [
     ['60', /a duration/],
     ['25d', /to 576h/],
   ],
   'snapshot-compression': [['yes', /true or false/]],
-  'snapshot-schedule': [['daily', /five fields of cron/]],
+  'snapshot-schedule': [['daily', /a five-field cron expression/]],
   'control-store': [['yes', /true or false/]],
   'snapshot-encryption': [
     ['2', /true or false/],
-    ['true', /needs --ca-key, .* or --snapshot-encryption-key-file/],
+    ['true', /needs --ca-key .* or --snapshot-encryption-key-file/],
   ],
   'snapshot-encryption-key-file': [['/none.key', /"\/none.key" cannot be read \(ENOENT/]],
   'snapshot-decryption-key-file': [['/none.key', /"\/none.key" cannot be read \(ENOENT/]],
@@ -201,26 +201,26 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   ],
   's3-kms-key-id': [['a\nb', /text without control characters/]],
   's3-host-style': [['path', /true or false/]],
-  's3-ca-cert': [['a\nb', /the path of a file/]],
+  's3-ca-cert': [['a\nb', /a file path/]],
   's3-proxy': [['proxy:3128', /begins with http:/]],
-  's3-region': [['eu central', /the name of a region/]],
-  'azure-account': [['My Account', /the name of a storage account/]],
+  's3-region': [['eu central', /a region name/]],
+  'azure-account': [['My Account', /a storage account name/]],
   'aws-access-key': [
     ['a\nb', /text without control characters/],
-    ['AKIA1', /needs --aws-secret-key beside it/],
+    ['AKIA1', /also needs --aws-secret-key/],
   ],
   'aws-secret-key': [
     ['a\nb', /text without control characters/],
-    ['s', /needs --aws-access-key beside it/],
+    ['s', /also needs --aws-access-key/],
   ],
   'aws-role-session-name': [['a\nb', /text without control characters/]],
   'do-spaces-key': [
     ['a\nb', /text without control characters/],
-    ['K1', /needs --do-spaces-secret beside it/],
+    ['K1', /also needs --do-spaces-secret/],
   ],
   'do-spaces-secret': [
     ['a\nb', /text without control characters/],
-    ['s', /needs --do-spaces-key beside it/],
+    ['s', /also needs --do-spaces-key/],
   ],
   config: [['/none.yaml', /"\/none.yaml" cannot be read \(ENOENT/]],
   'cluster-name': [
@@ -272,7 +272,7 @@ describe('old option names', () => {
     const [value = '', expected = /$/] = wrong[name][0] ?? [];
     const message = await refusal({ env: { [variableOf(old)]: value } });
     expect(message.replaceAll(variableOf(old), `--${name}`)).toMatch(expected);
-    expect(message).toContain(`${variableOf(old)} is the former name of ${variableOf(name)}`);
+    expect(message).toContain(`${variableOf(old)} is deprecated. Use ${variableOf(name)}`);
   });
 
   test.each([

@@ -8,7 +8,7 @@ test('a full disk is reported with a remedy', async () => {
     code: 'E2D_DISK',
     exit: 1,
     message: expect.stringContaining('ENOSPC'),
-    remedy: 'Make room on that disk.',
+    remedy: 'Free space on that disk.',
   });
 });
 

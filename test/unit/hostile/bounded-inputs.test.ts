@@ -69,18 +69,18 @@ describe('a configuration', () => {
   test('has a limited number of problems reported', () => {
     const problems = Array.from({ length: 5_000 }, (_, at) => `problem ${at}`);
     const { message } = badConfig({ problems, warnings: problems }, 'h');
-    expect(message).toContain('5000 things are wrong');
+    expect(message).toContain('Found 5000 problems');
     expect(message.match(/and 4970 more/g)).toHaveLength(2);
     expect(found('a: [\n'.repeat(500)).length).toBeLessThanOrEqual(5);
     const unknown = Array.from({ length: 500 }, (_, at) => `option-${at}: x`).join('\n');
     expect(found(unknown).length).toBeLessThan(25);
-    expect(found(unknown).at(-1)).toBe('/c has more that is wrong.');
+    expect(found(unknown).at(-1)).toBe('/c has more problems, which are not shown.');
   });
 
   test('that is too long or endless is not read', () => {
     expect(found(`# ${long}`)).toEqual(['/c is longer than 65536 characters.']);
     const { readFile } = thisMachine();
-    expect(thrown(() => readFile('/dev/zero'))).toBe('it has more than 1048576 bytes');
+    expect(thrown(() => readFile('/dev/zero'))).toBe('it is larger than 1048576 bytes');
     expect(readFile('/dev/null')).toBe('');
   });
 
@@ -101,7 +101,7 @@ describe('a file in the state directory', () => {
 
   test.each(readers)('%s is not read if it is far too long', async (name, read) => {
     await writeFile(join(folder, name), `"${' '.repeat(2 ** 20)}"`);
-    await expect(read()).rejects.toThrow('1048578 bytes, more than 1048576');
+    await expect(read()).rejects.toThrow('1048578 bytes exceeds the limit of 1048576');
     await rm(join(folder, name));
   });
 

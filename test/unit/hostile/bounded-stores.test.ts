@@ -82,17 +82,25 @@ describe('a catalogue', () => {
     async (name) => {
       const files = { [`${name}/etcd.backup.gz`]: 'x', [`${name}/_etcd_backup.meta`]: meta(1) };
       const problems = await listed(files);
-      expect(problems).toContain('whose name no snapshot has');
+      expect(problems).toContain('whose name is not a valid snapshot ID');
       expect(problems).not.toMatch(steers);
       expect(problems.length).toBeLessThan(500);
     },
   );
 
   test.each([
-    ['a version that nests deep', `{"version":${deep}}`, /has version that is no number/],
-    ['fields of long names', `{"version":1,"members":[{"${long}":1}]}`, /is not what e2d writes/],
-    ['a long id', JSON.stringify({ ...record, id: long }), /is that of "x{256}…"/],
-    ['an id that steers', JSON.stringify({ ...record, id: steering }), /is that of "\?\]0;title/],
+    ['a version that nests deep', `{"version":${deep}}`, /has a version that is not a number/],
+    [
+      'fields of long names',
+      `{"version":1,"members":[{"${long}":1}]}`,
+      /does not match what e2d writes/,
+    ],
+    ['a long id', JSON.stringify({ ...record, id: long }), /belongs to snapshot "x{256}…"/],
+    [
+      'an id that steers',
+      JSON.stringify({ ...record, id: steering }),
+      /belongs to snapshot "\?\]0;title/,
+    ],
   ])('rejects a record with %s', async (_, content, problem) => {
     const files = {
       'bad/etcd.backup.gz': 'x',
@@ -108,7 +116,7 @@ describe('a catalogue', () => {
   test('rejects a snapshot whose time is out of range', async () => {
     for (const seconds of [253_402_300_800, 8.64e12 + 1, 1e15]) {
       const files = { 'by-hand/etcd.backup.gz': 'x', 'by-hand/_etcd_backup.meta': meta(seconds) };
-      expect(await listed(files)).toMatch(/by-hand is left out/);
+      expect(await listed(files)).toMatch(/Ignoring snapshot \S*by-hand/);
     }
   });
 });
@@ -133,10 +141,14 @@ describe('an S3 service', () => {
   });
 
   test.each([
-    ['goes on and on', page('', next('same')), /its listing has no end/],
-    ['lists what was not asked for', page(object('q/a', '7')), /lists keys of another prefix/],
-    ['tells of no size', page(object('p/a', '-7')), /the answer is incomplete/],
-    ['tells of a size beyond all', page(object('p/a', '1e300')), /the answer is incomplete/],
+    ['goes on and on', page('', next('same')), /the listing never ends/],
+    [
+      'lists what was not asked for',
+      page(object('q/a', '7')),
+      /has keys outside the requested prefix/,
+    ],
+    ['tells of no size', page(object('p/a', '-7')), /the response is incomplete/],
+    ['tells of a size beyond all', page(object('p/a', '1e300')), /the response is incomplete/],
     ['answers at great length', page(' '.repeat(17 * 2 ** 20)), /AnswerTooLong/],
   ])('that %s causes the listing to fail', async (_, body, sentence) => {
     const before = service.asked;

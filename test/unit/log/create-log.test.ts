@@ -58,7 +58,7 @@ describe('a human-readable line', () => {
 
   test('is short and aligned on a terminal', async () => {
     expect(await told('pretty', warns)).toMatch(
-      /^\d\d:\d\d:\d\d warn {2}No disk\. \(S1\) What helps: mount it dir=\/srv\n$/,
+      /^\d\d:\d\d:\d\d warn {2}No disk\. \(S1\) Remedy: mount it dir=\/srv\n$/,
     );
   });
 
@@ -67,11 +67,11 @@ describe('a human-readable line', () => {
     const lines: string[] = [];
     const complete = (text: string) => `${text} --data-dir /srv`;
     warns(createLog({ level: 'info', format: 'journal', complete, destination }));
-    expect(lines.join('')).toContain('What helps: mount it --data-dir /srv');
+    expect(lines.join('')).toContain('Remedy: mount it --data-dir /srv');
   });
 
   test('has its priority in the journal, and is one line', async () => {
-    expect(await told('journal', warns)).toBe('<4>No disk. (S1) What helps: mount it dir=/srv\n');
+    expect(await told('journal', warns)).toBe('<4>No disk. (S1) Remedy: mount it dir=/srv\n');
     const failed = (log: Log) => log.error({ err: new Error('No\nroom.') }, 'Not written:');
     expect(await told('journal', failed)).toBe('<3>Not written: No?room.\n');
   });

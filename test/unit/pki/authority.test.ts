@@ -133,11 +133,11 @@ describe('an issued certificate', () => {
   });
 
   test.each([
-    [{ hosts: [] }, /^A peer certificate needs a host/],
-    [{ profile: 'server', hosts: [] }, /^A server certificate needs a host/],
+    [{ hosts: [] }, /^A peer certificate requires at least one host/],
+    [{ profile: 'server', hosts: [] }, /^A server certificate requires at least one host/],
     [{ hosts: ['a b'] }, /"a b" is neither/],
-    [{ commonName: '' }, /from 1 to 64 printable characters, not ""/],
-    [{ commonName: 'x'.repeat(65) }, /from 1 to 64/],
+    [{ commonName: '' }, /must have 1 to 64 printable characters, but got ""/],
+    [{ commonName: 'x'.repeat(65) }, /must have 1 to 64/],
     [{ organizations: ['a\nb'] }, /not "a\\nb"/],
   ] as const)('is refused with %j', async (wrong, message) => {
     await expect(authority.issue({ ...leaf, ...wrong })).rejects.toEqual(
@@ -146,10 +146,10 @@ describe('an issued certificate', () => {
   });
 
   test.each([
-    [new Date('2035-01-01T00:00:00Z'), /has expired at 2034-12-31T12:00:40.000Z/],
+    [new Date('2035-01-01T00:00:00Z'), /expired at 2034-12-31T12:00:40.000Z/],
     [
       new Date('2029-01-01T00:00:00Z'),
-      /not valid before .* clock of this machine says 2029-01-01T/,
+      /not valid before .* this machine's clock shows 2029-01-01T/,
     ],
   ])('is refused at %s', async (at, message) => {
     await expect(authority.issue({ ...leaf, now: at })).rejects.toEqual(
@@ -198,11 +198,11 @@ describe('a CA is opened', () => {
   };
 
   test.each([
-    ['of another certificate', { key: pem('other') }, /does not belong to its certificate/],
+    ['of another certificate', { key: pem('other') }, /does not match the CA certificate/],
     ['of another kind', { key: pem('ed25519') }, /kind ed25519/],
     ['that is weak', { key: pem('weak') }, /RSA key of 1024 bits; 2048 are needed/],
-    ['that is none', { key: 'no key' }, /private key cannot be read/],
-    ['without a certificate', { certificate: '' }, /holds none in PEM/],
+    ['that is none', { key: 'no key' }, /Cannot read the private key/],
+    ['without a certificate', { certificate: '' }, /contains no PEM certificate/],
     ['among far too many', { certificate: toPem('CERTIFICATE', Buffer.alloc(9)).repeat(65) }, /65/],
     [
       'with a damaged certificate',
@@ -218,7 +218,7 @@ describe('a CA is opened', () => {
   test('never with a certificate that is not a CA', async () => {
     const issued = await authority.issue(leaf);
     expect(() => openAuthority(issued)).toThrow(
-      refusal('E2D_PKI_AUTHORITY', /"etcd peer" is not that of an authority/),
+      refusal('E2D_PKI_AUTHORITY', /"etcd peer" is not a CA certificate/),
     );
   });
 });
@@ -268,7 +268,7 @@ describe('a renewed certificate', () => {
   test('is refused if another CA signed the old one, even a CA with the same name', async () => {
     const stranger = await openAuthority(await make()).issue(leaf);
     await expect(authority.renew(stranger.certificate, { now })).rejects.toEqual(
-      refusal('E2D_PKI_AUTHORITY', /"e2d-ca" has not signed/),
+      refusal('E2D_PKI_AUTHORITY', /was not signed by the CA "e2d-ca"/),
     );
     await expect(authority.renew('nothing', { now })).rejects.toEqual(
       refusal('E2D_PKI_FILE', /no certificate/),
@@ -321,7 +321,7 @@ describe('a certificate reissued under another CA', () => {
     const stranger = await openAuthority(await make()).issue(leaf);
     const options = { trusted: pair.certificate, now };
     expect(() => authority.reissue(stranger.certificate, options)).toThrow(
-      refusal('E2D_PKI_AUTHORITY', /^None of the trusted authorities has signed/),
+      refusal('E2D_PKI_AUTHORITY', /^The certificate to reissue was not signed by a trusted CA/),
     );
     expect(() => authority.reissue('nothing', options)).toThrow(
       refusal('E2D_PKI_FILE', /no certificate/),
@@ -338,7 +338,9 @@ describe('a certificate reissued under another CA', () => {
       commonName: 'node',
       issuer: 'CN=e2d-ca',
     });
-    expect(() => authority.reissue(old.certificate, options)).toThrow(/^None of the trusted/);
+    expect(() => authority.reissue(old.certificate, options)).toThrow(
+      /was not signed by a trusted CA/,
+    );
   });
 
   test('is refused for a weak key and for a CA certificate', async () => {
@@ -349,10 +351,10 @@ describe('a certificate reissued under another CA', () => {
       refusal('E2D_PKI_AUTHORITY', /for an RSA key of 1024 bits/),
     );
     expect(() => authority.reissue(old.certificate, options)).toThrow(
-      refusal('E2D_PKI_FILE', /"old" is that of an authority, which is replaced and not renewed/),
+      refusal('E2D_PKI_FILE', /"old" is a CA certificate\. A CA must be rotated, not renewed/),
     );
     await expect(authority.renew(pair.certificate, { now })).rejects.toEqual(
-      refusal('E2D_PKI_FILE', /"e2d-ca" is that of an authority/),
+      refusal('E2D_PKI_FILE', /"e2d-ca" is a CA certificate/),
     );
   });
 });

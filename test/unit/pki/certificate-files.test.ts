@@ -101,7 +101,7 @@ describe('conflicting files', () => {
     await expect(checkOutputPaths(paths, { force: false, forced })).rejects.toEqual(
       expect.objectContaining({
         code: 'E2D_PKI_EXISTS',
-        message: `Nothing was written, because ${at('b')}, ${at('c')} are there already.`,
+        message: `Nothing was written, because ${at('b')}, ${at('c')} already exist.`,
         remedy: expect.stringContaining(forced),
       }),
     );

@@ -71,23 +71,25 @@ describe('each flaw has its own message', () => {
   test.each<[Examination, string]>([
     [
       { ...base, certificate: pem('') },
-      'no-certificate: The file /etc/s.crt holds no certificate.',
+      'no-certificate: The file /etc/s.crt contains no certificate.',
     ],
     [
       { ...base, certificate: pem(good.certificate.replace('MII', 'AAA')) },
-      'unreadable-certificate: The file /etc/s.crt cannot be used: Certificate 1 of the file cannot be read.',
+      'unreadable-certificate: The file /etc/s.crt cannot be used: Cannot parse ' +
+        'certificate 1 in the file.',
     ],
     [
       { ...base, key: key(good.certificate) },
-      'unreadable-key: The file /etc/s.key holds no private key that can be read.',
+      'unreadable-key: The file /etc/s.key contains no readable private key.',
     ],
     [
       { ...base, key: key('-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n') },
-      'unreadable-key: The private key /etc/s.key is encrypted with a password, which etcd cannot ask for.',
+      'unreadable-key: The private key /etc/s.key is password-protected, which etcd does ' +
+        'not support.',
     ],
     [
       { ...base, key: key(root.key) },
-      'key-mismatch: The private key /etc/s.key does not belong to the certificate /etc/s.crt.',
+      'key-mismatch: The private key /etc/s.key does not match the certificate /etc/s.crt.',
     ],
     [
       leaf({ rsaBits: 1024 }),
@@ -99,46 +101,55 @@ describe('each flaw has its own message', () => {
     ],
     [
       leaf({ from: minute(6) }),
-      'not-yet-valid: The certificate /etc/s.crt is not valid before 2026-06-01T12:06:00Z; the clock of this machine says 2026-06-01T12:00:00Z.',
+      'not-yet-valid: The certificate /etc/s.crt is not valid before 2026-06-01T12:06:00Z, ' +
+        "and this machine's clock shows 2026-06-01T12:00:00Z.",
     ],
     [
       files(good, other.certificate),
-      'unknown-authority: No authority of /etc/ca.crt signed the certificate /etc/s.crt: it was signed by "CN=root".',
+      'unknown-authority: The certificate /etc/s.crt was not signed by any CA in ' +
+        '/etc/ca.crt: its issuer is "CN=root".',
     ],
     [
       files(good, new CertificateAuthority('root', life).certificate),
-      'unknown-authority: No authority of /etc/ca.crt signed the certificate /etc/s.crt: an authority of the name "CN=root" is there, but it has another key.',
+      'unknown-authority: The certificate /etc/s.crt was not signed by any CA in ' +
+        '/etc/ca.crt: the CA named "CN=root" in that file has a different key.',
     ],
     [
       files(below.issue('x', ['10.0.0.1'], life), root.certificate),
-      'unknown-authority: No authority of /etc/ca.crt signed the certificate /etc/s.crt: it was signed by "CN=between".',
+      'unknown-authority: The certificate /etc/s.crt was not signed by any CA in ' +
+        '/etc/ca.crt: its issuer is "CN=between".',
     ],
     [
       files(oldRoot.issue('x', ['10.0.0.1'], life), oldRoot.certificate),
-      'expired-authority: The certificate /etc/s.crt was signed by the authority "CN=root" of /etc/ca.crt, which is not valid: it lives from 2026-06-01T10:30:00Z to 2026-06-01T11:59:00Z.',
+      'expired-authority: The certificate /etc/s.crt was signed by the CA "CN=root" in ' +
+        '/etc/ca.crt, which is only valid from 2026-06-01T10:30:00Z to 2026-06-01T11:59:00Z.',
     ],
     [
       leaf({ usages: ['server'] }),
-      'wrong-usage: The certificate /etc/s.crt may not be used by a client: its extended key usages leave out clientAuth.',
+      'wrong-usage: The certificate /etc/s.crt cannot be used by a client: it lacks the ' +
+        'extended key usage clientAuth.',
     ],
     [
       leaf({ usages: ['client'] }),
-      'wrong-usage: The certificate /etc/s.crt may not be used by a server: its extended key usages leave out serverAuth.',
+      'wrong-usage: The certificate /etc/s.crt cannot be used by a server: it lacks the ' +
+        'extended key usage serverAuth.',
     ],
     [
       { ...base, hosts: ['10.0.0.1', '10.0.0.2', 'a.b.db.example', 'etcd server'] },
-      'wrong-host: The certificate /etc/s.crt is not good for 10.0.0.2, a.b.db.example, etcd server: it names db1.example, *.db.example, 10.0.0.1, 127.0.0.1.',
+      'wrong-host: The certificate /etc/s.crt is not valid for 10.0.0.2, a.b.db.example, ' +
+        'etcd server: it lists db1.example, *.db.example, 10.0.0.1, 127.0.0.1.',
     ],
     [
       { ...files(root.issue('db9.example', [], life), root.certificate), hosts: ['db9.example'] },
-      'wrong-host: The certificate /etc/s.crt is not good for db9.example: it names no host at all.',
+      'wrong-host: The certificate /etc/s.crt is not valid for db9.example: it lists no hosts.',
     ],
     [
       {
         ...files(root.issue('x', Array(22).fill('10.0.0.1'), life), root.certificate),
         hosts: ['10.0.0.2'],
       },
-      `wrong-host: The certificate /etc/s.crt is not good for 10.0.0.2: it names ${Array(20).fill('10.0.0.1').join(', ')} and 2 more.`,
+      'wrong-host: The certificate /etc/s.crt is not valid for 10.0.0.2: it lists ' +
+        `${Array(20).fill('10.0.0.1').join(', ')} and 2 more.`,
     ],
   ])('%#', (request, sentence) => {
     expect(told(request)).toEqual([sentence]);
@@ -171,14 +182,15 @@ describe('a CA bundle', () => {
   });
 
   test.each([
-    ['', 'no-certificate: The file /etc/ca.crt holds no certificate.'],
+    ['', 'no-certificate: The file /etc/ca.crt contains no certificate.'],
     [
       root.certificate + good.certificate,
-      'no-authority: The certificate of "CN=etcd server" in /etc/ca.crt is not one of an authority.',
+      'no-authority: The certificate "CN=etcd server" in /etc/ca.crt is not a CA certificate.',
     ],
     [
       root.certificate + root.key,
-      'not-only-certificates: The file of authorities /etc/ca.crt holds more than certificates.',
+      'not-only-certificates: The CA file /etc/ca.crt contains PEM blocks that are not ' +
+        'certificates.',
     ],
   ])('%#', (pem, sentence) => {
     expect(flaws(pem)).toEqual([sentence]);
@@ -188,7 +200,7 @@ describe('a CA bundle', () => {
     const forger = new CertificateAuthority('leaf', { ...life, below: root, isAuthority: false });
     const forged = forger.issue('x', ['10.0.0.1'], life);
     const chain = { ...forged, certificate: forged.certificate + forger.certificate };
-    const sentences = [expect.stringMatching(/^unknown-authority: .* signed by "CN=leaf"\.$/)];
+    const sentences = [expect.stringMatching(/^unknown-authority: .* its issuer is "CN=leaf"\.$/)];
     expect(told(files(chain, root.certificate))).toEqual(sentences);
     expect(told(files(forged, root.certificate + forger.certificate))).toEqual([
       expect.stringMatching(/^unknown-authority: /),

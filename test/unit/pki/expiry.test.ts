@@ -36,10 +36,10 @@ test('a file expires with its earliest certificate', () => {
 
 test.each([
   [800, null],
-  [50, 'runs out at 2030-01-03T02:00:00Z, in 2 days'],
-  [24, 'runs out at 2030-01-02T00:00:00Z, in one day'],
-  [3, 'runs out at 2030-01-01T03:00:00Z, in less than a day'],
-  [-1, 'ran out at 2029-12-31T23:00:00Z'],
+  [50, 'expires at 2030-01-03T02:00:00Z, in 2 days'],
+  [24, 'expires at 2030-01-02T00:00:00Z, in one day'],
+  [3, 'expires at 2030-01-01T03:00:00Z, in less than a day'],
+  [-1, 'expired at 2029-12-31T23:00:00Z'],
 ])('with %i hours left, the warning is: %s', (hours, said) => {
   const expiry = expiryOf([endingIn(hours)], now);
   const sentence = expiry && expiryWarning('/pki/peer.crt', expiry, 'renew it');

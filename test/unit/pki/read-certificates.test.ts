@@ -95,9 +95,7 @@ test('more than 64 certificates are refused unparsed, and 64 are checked quickly
   expect(() => readCertificates(all(Math.ceil(1024 ** 2 / authority.certificate.length)))).toThrow(
     expect.objectContaining({
       code: 'E2D_BAD_CERTIFICATE',
-      message: expect.stringMatching(
-        /^The file holds \d+ certificates, and at most 64 are read\.$/,
-      ),
+      message: expect.stringMatching(/^The file contains \d+ certificates, and the limit is 64\.$/),
     }),
   );
   expect(cpuMs()).toBeLessThan(200);
@@ -109,7 +107,7 @@ test('more than 64 certificates are refused unparsed, and 64 are checked quickly
   expect(flaws).toEqual([]);
   const tooMany = examine({ certificate: { ...chain, pem: `${chain.pem}${leaf}` }, ...asked });
   expect(tooMany.map(({ sentence }) => sentence)).toEqual([
-    'The file /chain.crt cannot be used: The file holds 65 certificates, and at most 64 are read.',
+    'The file /chain.crt cannot be used: The file contains 65 certificates, and the limit is 64.',
   ]);
   expect(cpuMs()).toBeLessThan(5_000);
 });

@@ -20,14 +20,14 @@ describe('a log line becomes a message', () => {
 
   test('for an effect of the decision, without repeating the reason', () => {
     const reason = 'this node has its data';
-    expect(told({ effect: 'launchEtcd', rule: 'S9', reason, msg: 'Effect begins.' })).toBe(
+    expect(told({ effect: 'launchEtcd', rule: 'S9', reason, msg: 'Effect started.' })).toBe(
       'starts etcd (rule S9)',
     );
   });
 
   test('for a membership change, with its reason', () => {
     const entry = { effect: 'changeMembership', rule: 'S11', reason: 'n3 is gone for 10 s' };
-    expect(told({ ...entry, msg: 'Effect begins.' })).toBe(
+    expect(told({ ...entry, msg: 'Effect started.' })).toBe(
       'changes the member list: n3 is gone for 10 s (rule S11)',
     );
   });
@@ -36,7 +36,7 @@ describe('a log line becomes a message', () => {
     const refusal = { rule: 'S11', sentence: 'the node of member 12 is alive in gossip' };
     const outcome = { kind: 'refused', refusal };
     expect(told({ effect: 'x', outcome, msg: 'Membership change came out.' })).toBe(
-      'holds back: the node of member 12 is alive in gossip (rule S11)',
+      'is blocked: the node of member 12 is alive in gossip (rule S11)',
     );
   });
 

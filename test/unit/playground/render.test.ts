@@ -32,7 +32,7 @@ describe('the screen', () => {
     expect(lines).toHaveLength(20);
     expect(lines[0]).toBe('e2d  quorum held, n1 leads  1:05');
     expect(lines.slice(1, 3)).toEqual(['41 writes/s', '2345 acked, longest gap 2.1 s']);
-    expect(lines[3]).toBe('your own client: 127.0.0.1:2379');
+    expect(lines[3]).toBe('client endpoint: 127.0.0.1:2379');
     expect(lines.slice(4, 8)).toEqual([
       '  NODE RUNS       ROLE      STATE       ',
       '  n1   e2d, etcd  leader    voting      ',
@@ -101,8 +101,8 @@ describe('what runs on a node', () => {
   const both = { e2d: true, etcd: true, paused: false };
 
   test.each([
-    [{ ...both, e2d: false }, 'etcd alone'],
-    [{ ...both, etcd: false }, 'e2d alone'],
+    [{ ...both, e2d: false }, 'etcd only'],
+    [{ ...both, etcd: false }, 'e2d only'],
     [{ e2d: false, etcd: false, paused: false }, 'off'],
     [{ ...both, paused: true }, 'paused'],
   ])('%j is "%s"', (processes, words) => {

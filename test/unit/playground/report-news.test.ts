@@ -36,9 +36,7 @@ describe('between two reports of a node', () => {
   test('only the new leader reports a leader change', () => {
     const before = { leader: 'm3', members: [] };
     const after = { leader: 'm2', members: [] };
-    expect(eventsBetween(named('m2', before), named('m2', after))).toEqual([
-      'leads the cluster now',
-    ]);
+    expect(eventsBetween(named('m2', before), named('m2', after))).toEqual(['is now the leader']);
     expect(eventsBetween(named('m1', before), named('m1', after))).toEqual([]);
   });
 
@@ -47,11 +45,11 @@ describe('between two reports of a node', () => {
     if (m1 === undefined || m2 === undefined || learner === undefined) throw new Error('example');
     const at = (...members: StatusReport['members']) => named('m2', { leader: 'm2', members });
     expect(eventsBetween(at(m1, m2), at(m1, m2, learner))).toEqual([
-      'sees the new member abc on the list, a learner',
+      'reports that the new member abc was added as a learner',
     ]);
     const voter = { ...learner, name: 'm3', learner: false };
     expect(eventsBetween(at(m1, m2, learner), at(m1, m2, voter))).toEqual(['sees member m3 vote']);
-    expect(eventsBetween(at(m1, m2), at(m2))).toEqual(['sees member m1 off the list']);
+    expect(eventsBetween(at(m1, m2), at(m2))).toEqual(['reports that member m1 was removed']);
     const follower = named('m1', { leader: 'm2', members: [m2] });
     expect(eventsBetween({ ...follower, members: [m1, m2] }, follower)).toEqual([]);
   });

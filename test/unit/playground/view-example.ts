@@ -13,7 +13,7 @@ export function nodeView(name: string, over: Partial<NodeView> = {}): NodeView {
       state: voting,
       path: 'bootstrap-new',
       sinceMs: 5_000,
-      outlook: 'nothing: all is as it should be',
+      outlook: 'nothing to do',
     },
     ...over,
   };

@@ -44,7 +44,7 @@ test('a rotation restarted during drop-old advances to drop-old and cannot be ab
   await told();
   expect(await beginRotation(await readRotationState(endpoint, bounds), old, parts)).toBe(true);
   await expect(abortRotation(await told(), parts)).rejects.toThrow(
-    /can only be finished: .* certificates of the new authority already, .* \(a, c\)/,
+    /Cannot abort the CA rotation, .* already have certificates from the new CA .* \(a, c\)/,
   );
   expect(await moveOn(await told(), parts)).toEqual({ kind: 'advance', to: 'reissue' });
   expect(await moveOn(await told(), parts)).toEqual({ kind: 'advance', to: 'drop-old' });

@@ -53,7 +53,7 @@ test.each([
       await follower.follow(phase === 'done' ? 'drop-old' : 'drop-new');
     }
     expect(disk.get('ca')).toBe(both);
-    const said = expect.stringContaining(`${gone.fingerprint}, which the cluster has given up, is`);
+    const said = expect.stringContaining(`The retired CA ${gone.fingerprint} is back in`);
     expect(warnings, 'once by each e2d').toEqual([said, said]);
   },
 );

@@ -37,7 +37,9 @@ const ofKubeadm = {
 test('refuses to adopt a TLS member with plain HTTP', () => {
   const plain = { peerUrls: ['http://10.0.0.4:2380'], clientUrls: ['http://10.0.0.4:2379'] };
   expect(refuseSecured({ own: member('a', plain) })).toBeUndefined();
-  expect(() => refuseSecured({ own: listed('a', '10.0.0.4') })).toThrow(/speaks TLS, and nothing/);
+  expect(() => refuseSecured({ own: listed('a', '10.0.0.4') })).toThrow(
+    /uses TLS, and its certificate files cannot be determined/,
+  );
 });
 
 describe('the options for adopting a member', () => {
@@ -99,18 +101,23 @@ describe('the options for adopting a member', () => {
 
   test.each<[string, Record<string, string>, typeof three, RegExp]>([
     ['a log elsewhere', { 'wal-dir': '/wal' }, three, /write-ahead log is in \/wal/],
-    ['certificates of its own making', { 'auto-tls': 'true' }, three, /makes its certificates/],
+    [
+      'certificates of its own making',
+      { 'auto-tls': 'true' },
+      three,
+      /uses self-signed certificates/,
+    ],
     [
       'TLS for clients alone',
       { 'cert-file': 'a.crt' },
       three,
-      /TLS to clients and plain HTTP to mem/,
+      /TLS for clients but plain HTTP for (mem|peer)/,
     ],
     [
       'a member that only its own machine finds',
       {},
       [...three.slice(0, 2), listed('c', 'localhost')],
-      /member c is listed at https:\/\/localhost:2380, where only its own machine finds it/,
+      /member c, https:\/\/localhost:2380, is unreachable from other machines/,
     ],
     [
       'two members of one name',

@@ -10,7 +10,7 @@ test('a request whose settings failed is not listed as in progress', () => {
   } as const;
   const settings = { ...resize, about: 'settings' } as const;
   expect(orderInWords(settings, ['n1'])).toMatch(/x; failed on n1, and is still requested$/);
-  expect(orderInWords(settings, [])).toMatch(/x; under way$/);
-  expect(orderInWords(resize, ['n1'])).toMatch(/x; under way$/);
+  expect(orderInWords(settings, [])).toMatch(/x; in progress$/);
+  expect(orderInWords(resize, ['n1'])).toMatch(/x; in progress$/);
   expect(orderInWords({ ...settings, outcome: 'reached' }, ['n1'])).toContain('x; reached');
 });

@@ -67,7 +67,7 @@ Warning: etcd 3.4 is past its end of life`);
 
   test('shows the age of member data when it is stale', () => {
     const lines = renderInspect({ ...suspecting, membersAgeMs: 30_000 }, plain(100));
-    expect(lines).toContain('(as the members were 30s ago)');
+    expect(lines).toContain('(checked 30s ago)');
   });
 
   test('of a node that waits for an operator, on 40 columns', () => {

@@ -46,7 +46,7 @@ describe('transition lines', () => {
   test('are not truncated without a terminal', () => {
     const last = linesAt(null).at(-1) ?? '';
     expect(last).toContain('a-node-with-a-long-name     66 members.observed');
-    expect(last).toMatch(/by every kind of evidence\)$/);
+    expect(last).toMatch(/all checks have shown member c as down for [^)]+\)$/);
   });
 });
 

@@ -18,10 +18,22 @@ const since = (lineage: string | null) => ({ clusterId: 'c2', lineage });
 describe('S15: the latest lineage', () => {
   test.each([
     ['is that of the data where nothing came later', null, [first], 'l-1', null],
-    ['is the one that an operator put in its place', null, [first, ordered], 'l-2', /went on as/],
-    ['is not guessed where one took up its end', null, [first, later], null, /may each be the/],
-    ['is that of the cluster the machine was in since', since(null), [first, later], 'l-2', /went/],
-    ['is that of nodes with later data', since('l-2'), [], 'l-2', /went on as lineage l-2/],
+    [
+      'is the one that an operator put in its place',
+      null,
+      [first, ordered],
+      'l-2',
+      /later continued as/,
+    ],
+    [
+      'is not guessed where one took up its end',
+      null,
+      [first, later],
+      null,
+      /Cannot tell which of the lineages .* is the latest/,
+    ],
+    ['is that of the cluster the machine was in since', since(null), [first, later], 'l-2', /later continued/],
+    ['is that of nodes with later data', since('l-2'), [], 'l-2', /later continued as lineage l-2/],
     ['is not known where nothing of it is left', since(null), [first], null, /in cluster c2, of/],
   ])('%s', (_, successor, entries, lineage, sentence) => {
     const latest = latestLineage({ ...degraded.cluster, successor }, entries);

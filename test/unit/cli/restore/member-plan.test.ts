@@ -25,20 +25,20 @@ describe('the member plan of a manual restore', () => {
   });
 
   test.each<[Partial<MembersGiven>, string | null, RegExp]>([
-    [{ initialCluster: three }, null, /needs an --initial-cluster-token .* such as drawn\./],
+    [{ initialCluster: three }, null, /requires an --initial-cluster-token .* such as drawn\./],
     [
       { initialCluster: three, token: 't', isLatest: true },
       null,
-      /"latest", or a time, may be another/,
+      /"latest" or a time may select a different restore point/,
     ],
-    [{ initialCluster: three, token: 't' }, 'b', /calls this node a, and --name says b\./],
-    [{ initialCluster: `a=${own}`, token: 't' }, null, /names 1 members, and -n is 3\./],
+    [{ initialCluster: three, token: 't' }, 'b', /names this node a, but --name is b\./],
+    [{ initialCluster: `a=${own}`, token: 't' }, null, /lists 1 member, but -n is 3\./],
     [
       { initialCluster: three.replace(own, 'http://10.9.9.9:2380'), token: 't' },
       null,
-      /names no member at http:\/\/10\.0\.0\.1:2380/,
+      /does not include this node's peer URL http:\/\/10\.0\.0\.1:2380/,
     ],
-    [{ initialCluster: three.replace('b=', 'a='), token: 't' }, null, /names a member twice\./],
+    [{ initialCluster: three.replace('b=', 'a='), token: 't' }, null, /lists a member twice\./],
   ])('%j is refused', (given, name, said) => {
     expect(() => memberPlan(given, name)).toThrow(said);
   });

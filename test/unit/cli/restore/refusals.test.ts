@@ -39,7 +39,7 @@ describe('e2d restore', () => {
     ['waits for something else', awaiting('S8'), 'it waits: the policy is manual'],
     ['is about to decide', { ...surveying, waitingFor: null }, 'it is surveying'],
   ])('is refused while the node %s', (_, report, why) => {
-    expect(() => restoreModeOf(report)).toThrow(`can restore nothing now: ${why}`);
+    expect(() => restoreModeOf(report)).toThrow(`cannot restore now: ${why}`);
   });
 });
 
@@ -59,12 +59,14 @@ describe('e2d recover', () => {
 
   test('is refused if no cluster is known', () => {
     const alone = { ...lost, quorum: { ...lost.quorum, witnesses: ['n1', 'n3'] } };
-    expect(() => recoverableLineage(alone)).toThrow('has quorum, by the word of n1 and n3');
-    expect(() => recoverableLineage(surveying)).toThrow('knows of no cluster');
+    expect(() => recoverableLineage(alone)).toThrow('has quorum according to n1 and n3');
+    expect(() => recoverableLineage(surveying)).toThrow('does not know of any cluster');
     const halfMade = { ...lost, cluster: { ...lost.cluster, lineage: null } };
-    expect(() => recoverableLineage(halfMade)).toThrow('lost before it had said what it is');
+    expect(() => recoverableLineage(halfMade)).toThrow(
+      'lost quorum before it recorded its lineage',
+    );
     const starting = { ...surveying, node: { ...surveying.node, name: '' } };
-    expect(() => recoverableLineage(starting)).toThrow('has just been started');
+    expect(() => recoverableLineage(starting)).toThrow('has just started');
   });
 });
 

@@ -53,10 +53,10 @@ describe('the rollback preview', () => {
       'keys                   120',
       'proven                 yes, 2h ago',
       '',
-      'What is left behind: revisions 4651 to 4711 (61), and what is written until then.',
+      'Will be discarded: revisions 4651 to 4711 (61) and all writes until the restore starts.',
     ]);
-    expect(text).toContain('First e2d takes a fresh snapshot');
-    expect(text).toContain('clients are shut out');
+    expect(text).toContain('e2d first takes a new snapshot');
+    expect(text).toContain('does not serve clients during the rollback');
     expect(text).toContain(
       'moved aside on all 3 nodes.\nWhat is moved aside is removed after seven days',
     );
@@ -88,13 +88,21 @@ describe('the rollback preview', () => {
     ['no known lineage', single],
   ])('warns about a snapshot of %s', (_, other) => {
     const text = renderRollback({ report: running, position: now, entry: other, nowMs });
-    expect(text).toContain('EVERYTHING that the cluster holds is left behind');
+    expect(text).toContain('Will be discarded: ALL data in the cluster');
     expect(discardedRangeOf({ report: running, position: now, entry: other, nowMs })).toBeNull();
   });
 
   test.each([
-    ['etcd does not say how far it is', null, 'HOW MUCH is left behind is not known'],
-    ['it was rolled back since', { ...now, revision: 4000 }, 'ALL that it wrote since then'],
+    [
+      'etcd does not say how far it is',
+      null,
+      'ALL writes after this snapshot. Their number is unknown',
+    ],
+    [
+      'it was rolled back since',
+      { ...now, revision: 4000 },
+      'ALL writes since the cluster was rolled back',
+    ],
   ])('does not claim that nothing is discarded when %s', (_, position, sentence) => {
     const parts = { report: running, position, entry, nowMs };
     expect(renderRollback(parts)).toContain(sentence);
@@ -122,16 +130,18 @@ test('the preview for a lost cluster shows the snapshot that it is restored from
     renderApproval({ report: { ...surveying, peers }, position: null, entry, nowMs });
   const text = shown({ ...m2, data: 'none', status: 'surveying' });
   expect(text).toContain('snapshot  2026-11-21T07:00:00Z-000000004650-a1b2c3\n');
-  expect(text).toContain('No node here has data: all 3 restore this snapshot, as a new lineage.');
-  expect(text).not.toContain('NOT HERE');
+  expect(text).toContain(
+    'No reachable node has data. All 3 nodes will restore this snapshot as a new lineage.',
+  );
+  expect(text).not.toContain('UNREACHABLE');
   // S2: the preview names absent machines whose data would be discarded. Data on a reachable node
   // blocks the restore.
-  expect(shown()).toContain('of the cluster that the snapshot is of: m2 at http://m2:2380.');
+  expect(shown()).toContain("UNREACHABLE members of the snapshot's cluster: m2 at http://m2:2380.");
   const held = shown({ ...m2, status: 'surveying' });
   expect(held).toContain(
-    'Not now: m2 has data, or may have, and data outranks every snapshot (S2)',
+    'Blocked: m2 may still have data, which takes precedence over any snapshot (S2)',
   );
-  expect(held).not.toContain('No node here has data');
+  expect(held).not.toContain('No reachable node has data');
   expect(renderApproval({ report: surveying, position: null, entry: single, nowMs })).not.toContain(
     '?',
   );
@@ -143,7 +153,9 @@ test('the revision in the name of a missing snapshot counts as discarded', () =>
   const reached = revisionReached({ entries: [entry], unknown: [missed] }, 'l-1');
   const parts = { report: surveying, position: null, entry, reached, nowMs };
   expect(discardedRangeOf(parts)).toEqual({ from: 4651, to: 4700 });
-  expect(renderApproval(parts)).toContain('known to be left behind: revisions 4651 to 4700 (50)');
+  expect(renderApproval(parts)).toContain(
+    'Will be discarded: at least revisions 4651 to 4700 (50)',
+  );
   expect(revisionReached({ entries: [entry], unknown: [missed] }, 'l-2')).toBe(0);
 });
 
@@ -199,7 +211,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
   test('include a second-cluster warning only if a current member is missing', () => {
     const warns = (over: Partial<StatusReport>) =>
       renderRecoverySources({ ...view, report: { ...running, ...over } }).includes(
-        'second cluster',
+        'second writable cluster',
       );
     const members = running.members.slice(0, 2);
     expect(warns({ members })).toBe(false);
@@ -228,20 +240,22 @@ Proposed: data of m1 (this node), the most complete source that is known.
     const left = { ...view, latest: { lineage: 'l-2', sentence: null } };
     const of = { ...left, ranked: rankSources({ survivors: [], snapshots, ...known }) };
     const text = renderRecoverySources({ ...of, movedAside: ['/data/member.x.superseded'] });
-    expect(text).toContain('all that lineage l-2 wrote');
+    expect(text).toContain('all data of lineage l-2');
     expect(text).toContain('older or newer: /data/member.x.superseded');
     const best = of.ranked.best;
     if (best === null) throw new Error('the snapshot is proposed');
-    expect(renderIntent(best, of)).toContain('not of lineage l-2: EVERYTHING');
+    expect(renderIntent(best, of)).toContain(
+      'ALL data in the cluster. This source is not from lineage l-2',
+    );
   });
 
   test('explain why the backup store is missing from the list', () => {
     expect(renderRecoverySources({ ...view, storeProblem: 'it answers 403' })).toContain(
-      'The store is not in this list: it answers 403',
+      'The backup store is not listed: it answers 403',
     );
     const nothing = { ...ranked, best: null };
     expect(renderRecoverySources({ ...view, ranked: nothing })).toContain(
-      'Nothing is left that could',
+      'Recommended: none. No usable source is left.',
     );
   });
 
@@ -251,13 +265,13 @@ Proposed: data of m1 (this node), the most complete source that is known.
     const silent = { ...m2, status: null, problem: 'no answer (deadline)' };
     const inDoubt = { ...view, ranked: rankSources({ survivors: [m1, silent], ...left }) };
     const text = renderRecoverySources(inDoubt);
-    expect(text).toContain('Nothing is proposed. How much data m2 has is not known.\n');
+    expect(text).toContain('Recommended: none. The latest revision on m2 is unknown.\n');
     expect(text).toContain('revisions 4651 to 4711 (61) or more\n');
-    expect(text).not.toContain('nothing that is known');
+    expect(text).not.toContain('no known writes');
     const [first, second] = inDoubt.ranked.sources;
     if (first === undefined || second === undefined) throw new Error('there are sources');
     const whatever =
-      'How much data m2 has is not known: WHATEVER only that data holds is lost, too.';
+      'Will be discarded: ALL writes that exist only on m2. Their number is unknown.';
     expect(renderIntent(first, inDoubt)).toContain(`up to revision 4711.\n${whatever}\n`);
     expect(renderIntent(second, inDoubt)).toContain(`4651 to 4711 (61).\n${whatever}\n`);
   });
@@ -266,15 +280,15 @@ Proposed: data of m1 (this node), the most complete source that is known.
     const [first, second] = ranked.sources;
     if (first === undefined || second === undefined) throw new Error('there are sources');
     const text = renderIntent(first, view);
-    expect(text).toContain('built anew from data of m1 (this node), with m1 as its first member');
-    expect(text).toContain('Nothing that is known is lost.');
-    expect(text).toContain('The data of m1 is moved aside.');
-    expect(text).toContain('is removed after seven days');
+    expect(text).toContain('rebuilt from data of m1 (this node), with m1 as its first member');
+    expect(text).toContain('Will be discarded: no known writes.');
+    expect(text).toContain('Will be moved aside: the data on m1 and m2.');
+    expect(text).toContain('is deleted after seven days');
     expect(text).toContain('m2: data there is of the former lineage; it is moved aside');
-    expect(renderIntent(second, view)).toContain('Lost for the cluster: revisions 4701 to 4711');
+    expect(renderIntent(second, view)).toContain('Will be discarded: revisions 4701 to 4711');
     const source = { kind: 'snapshot', snapshot: stored.find('other') } as const;
     expect(renderIntent({ source, revision: 4650, lost: null, unfit: null }, view)).toContain(
-      'not of lineage l-1: EVERYTHING',
+      'ALL data in the cluster. This source is not from lineage l-1',
     );
   });
 
@@ -310,9 +324,9 @@ test('the receipt shows what was kept, what was discarded and where that is', ()
   expect(text).toContain('receipt         /state/receipts/l1.json on m1\n');
   const bare = { ...receipt, leftBehind: null, freshSnapshot: null, movedAside: [] };
   expect(renderReceipt({ ...bare, kind: 'approve' }, 'x')).toMatch(
-    /what was written after it, if anything was\n.*no snapshot was taken of it/,
+    /later writes, if there were any\n.*no snapshot was taken before the restore/,
   );
-  expect(renderReceipt(bare, 'x')).toContain('in the newest snapshot of the lineage before');
+  expect(renderReceipt(bare, 'x')).toContain("in the old lineage's newest snapshot");
   const foreign = { ...bare, source: { ...bare.source, lineage: 'l7' } };
   expect(renderReceipt(foreign, 'x')).toContain('left behind     all of lineage l0\n');
 });

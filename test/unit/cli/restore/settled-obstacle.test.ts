@@ -2,8 +2,8 @@ import { expect, test, vi } from 'vitest';
 import { settledRestoreBlocker } from '../../../../src/cli/restore/settled-obstacle.ts';
 import { degraded } from '../status-example.ts';
 
-const notAll = '2 of 3 nodes run: to go back, every one of them must';
-const other = 'this node belongs to no cluster yet';
+const notAll = '2 of 3 nodes are running, and a rollback needs all of them';
+const other = 'this node does not belong to a cluster yet';
 const whole = { ...degraded, peers: [...degraded.peers, ...degraded.peers] };
 
 test.each([

@@ -113,14 +113,14 @@ describe('a rollback', () => {
     expect(verdicts).toEqual(['goesOn', 'goesOn', 'goesOn', 'goesOn']);
     expect(news(run, watch).verdict).toEqual({ kind: 'done', lineage: plan.id });
     expect(lines).toEqual([
-      'A snapshot of the cluster as it is now is taken.',
-      'What is restored is read, and checked.',
-      'It is restored beside the present data.',
-      'A snapshot of the cluster as it is now is taken.',
-      'The present etcd is stopped.',
-      'The present data is moved aside, and the restored data into its place.',
-      'etcd is started.',
-      'etcd serves.',
+      'Taking a snapshot of the current data.',
+      'Downloading and verifying the backup.',
+      'Restoring into a staging directory.',
+      'Taking a snapshot of the current data.',
+      'Stopping etcd.',
+      'Moving the current data aside and installing the restored data.',
+      'Starting etcd.',
+      'etcd is serving.',
     ]);
   });
 
@@ -177,7 +177,7 @@ describe('a rollback', () => {
     run.elapse('restoreRetry').send(probed());
     expect(news(run, watch).verdict).toEqual({
       kind: 'failed',
-      sentence: 'b cannot get the snapshot ready: "e2d status" there says why',
+      sentence: 'b cannot prepare the snapshot. Run "e2d status" there for the cause',
     });
   });
 
@@ -187,7 +187,7 @@ describe('a rollback', () => {
     run.send({ type: 'operator.restore.requested', order: callOff });
     pinAll(run);
     run.send(probed());
-    const sentence = 'the order was withdrawn';
+    const sentence = 'the request was cancelled';
     expect(news(run, watch).verdict).toEqual({ kind: 'failed', sentence });
   });
 
@@ -221,7 +221,9 @@ describe('a rollback', () => {
     const watch = watchOf(run);
     expect(news(order(run), watch).verdict).toMatchObject({
       kind: 'failed',
-      sentence: expect.stringContaining('in no state to take the order (preparing)'),
+      sentence: expect.stringContaining(
+        'could not accept the request in its current state (preparing)',
+      ),
     });
   });
 
@@ -343,10 +345,10 @@ describe('other restore requests', () => {
     run.send({ type: 'cluster.surveyed', atMs: 1, answer: { kind: 'silent' } });
     run.send({ type: 'store.read', atMs: 2, reading: { fact: 'snapshot', sentence: 'one' } });
     const watch = watchOf(run, 'approve');
-    expect(news(run, watch).lines[0]).toMatch(/^Waits: .* the restore policy is manual\.$/);
+    expect(news(run, watch).lines[0]).toMatch(/^Waiting: .* the restore policy is manual\.$/);
     const wait = run.report().waitingFor?.sentence ?? null;
     const told = new RestoreWatch({ kind: 'approve', lineage: null, afterSeq: 0, pid: 1, wait });
-    expect(news(run, told).lines.join()).not.toContain('Waits:');
+    expect(news(run, told).lines.join()).not.toContain('Waiting:');
     order(run, 'approve').fails('chooseSnapshot', { code: 'x', message: 'no answer' });
     expect(news(run, watch)).toMatchObject({
       lines: expect.arrayContaining(['A step failed: no answer.']),
@@ -362,7 +364,7 @@ describe('other restore requests', () => {
     });
     const run = new InspectedRun(undefined, lone).done('prepare', prepare);
     const watch = watchOf(run, 'approve');
-    const said = expect.stringContaining('takes the place of this one');
+    const said = expect.stringContaining('another restore request, which replaces this one');
     expect(news(order(run, 'approve'), watch).lines).not.toContainEqual(said);
     expect(news(order(run, 'approve'), watch).lines).toContainEqual(said);
   });
@@ -428,7 +430,7 @@ describe('following a restore', () => {
   test('stops at the timeout without cancelling the restore', async () => {
     await expect(followRestore({ ...options(running()), waitMs: 0 })).rejects.toMatchObject({
       code: 'E2D_RESTORE_UNFINISHED',
-      message: expect.stringContaining('what comes next is: '),
+      message: expect.stringContaining('has not finished yet. Next: '),
     });
   });
 
@@ -442,8 +444,10 @@ describe('following a restore', () => {
     ended.abort(new Error('enough'));
     await expect(following).rejects.toMatchObject({
       code: 'E2D_RESTORE_UNFINISHED',
-      message: 'This command has ended, and the restore goes on in the cluster.',
-      remedy: expect.stringMatching(/^Do not give the order again: .* withdraws it\.$/),
+      message: 'This command was interrupted, but the restore continues in the cluster.',
+      remedy: expect.stringMatching(
+        /^Do not repeat the request\. .* To cancel it, run "e2d restore --call-off" .*\.$/,
+      ),
     });
   });
 
@@ -458,13 +462,13 @@ describe('following a restore', () => {
     };
     await expect(followRestore({ ...following, nowMs: tick })).rejects.toMatchObject({
       code: 'E2D_RESTORE_UNFINISHED',
-      message: 'Whether the restore is carried out is not known: a runs as before.',
+      message: 'The outcome of the restore is unknown: a runs as before.',
     });
     expect(nowMs).toBeGreaterThan(30_000);
   });
 
   test('reports an unknown outcome when e2d failed during the restore and exited', async () => {
-    const verdict = { kind: 'unsure', sentence: 'e2d has ended (the disk is full)' } as const;
+    const verdict = { kind: 'unsure', sentence: 'e2d has exited (the disk is full)' } as const;
     const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
     const run = running();
     let nowMs = 0;
@@ -476,7 +480,7 @@ describe('following a restore', () => {
     const following = { ...options(run), watch, ask, pauseMs: 0, waitMs: 3_600_000 };
     await expect(followRestore({ ...following, nowMs: () => nowMs })).rejects.toMatchObject({
       code: 'E2D_RESTORE_UNFINISHED',
-      message: expect.stringContaining('is not known: e2d has ended (the disk is full).'),
+      message: expect.stringContaining('is unknown: e2d has exited (the disk is full).'),
     });
   });
 
@@ -486,7 +490,7 @@ describe('following a restore', () => {
     const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
     await expect(followRestore({ ...options(run), watch })).rejects.toMatchObject({
       code: 'E2D_RESTORE_FAILED',
-      message: expect.stringContaining('the cluster was rebuilt by the order that b got'),
+      message: expect.stringContaining('a request to b rebuilt the cluster first'),
     });
   });
 
@@ -497,7 +501,7 @@ describe('following a restore', () => {
     run.elapse('restoreRetry').send(probed());
     await expect(followRestore(following)).rejects.toMatchObject({
       code: 'E2D_RESTORE_FAILED',
-      message: 'The restore came to nothing: the store is full.',
+      message: 'The restore failed: the store is full.',
     });
   });
 });

@@ -106,15 +106,17 @@ test('the log continues across rollbacks', async () => {
   const told = out.split('\n').map((line) => line.replace(/^\S+ +/, ''));
   expect(told).toEqual([
     '13  delete  a',
-    `went back here, to revision 12: lineage elm is told from revision ${jump + 14} on`,
+    `restored or rolled back to revision 12; the log continues from revision ${jump + 14} ` +
+      'of lineage elm',
     expect.stringContaining('put     a'),
     `${jump + 16}  delete  b`,
-    `went back here, to revision 13: lineage fir is told from revision ${2 * jump + 15} on`,
+    'restored or rolled back to revision 13; the log continues from revision ' +
+      `${2 * jump + 15} of lineage fir`,
     expect.stringContaining('put     c'),
     '',
   ]);
   const early = await ask('log', '--since', at(-100));
-  expect(early.err).toContain('with revision 10: it is told from there on');
+  expect(early.err).toContain('(revision 10). Earlier changes are not available');
   expect(early.out.split('\n')).toHaveLength(9);
 });
 

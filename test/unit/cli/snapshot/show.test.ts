@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { chancesOf } from '../../../../src/cli/snapshot/show.ts';
 
 test.each([
-  ['s1', 'Yes, before all others. It is sound.'],
-  ['s2', 'Only after s1. It is sound.'],
-  ['s3', 'Only after 2 others, the last s2. It is sound.'],
+  ['s1', 'Yes, this is the first choice. It is sound.'],
+  ['s2', 'Only as a fallback, after s1. It is sound.'],
+  ['s3', 'Only as a fallback, after 2 others (the last is s2). It is sound.'],
 ])('%s would be restored: %s', (id, sentence) => {
   const candidates = ['s1', 's2', 's3'].map((one) => ({ id: one }));
   const reasons = new Map([[id, 'It is sound.']]);

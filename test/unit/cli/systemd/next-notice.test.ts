@@ -62,8 +62,8 @@ describe('systemd is sent', () => {
     ['news that change all the time once a second', {}, { words: 'ill' }, 10_900, []],
     [
       'no new age by itself',
-      { words: 'n3 silent for 4m' },
-      { words: 'n3 silent for 1h5m' },
+      { words: 'n3 unreachable for 4m' },
+      { words: 'n3 unreachable for 1h5m' },
       20_000,
       [],
     ],
