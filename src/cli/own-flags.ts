@@ -1,4 +1,5 @@
 import { badConfig } from '../config/bad-config.ts';
+import type { Option } from '../config/option.ts';
 import { findOption, optionOf } from '../config/options.ts';
 import type { E2dError } from '../errors/e2d-error.ts';
 import type { Command, Invocation } from './command.ts';
@@ -22,6 +23,12 @@ export function isOn(name: string, called: Called): boolean {
   return ownFlag(name, called) === true;
 }
 
+/** Distinguishes a node option from a flag that only has the same name, like `pki init --name`. */
+export function isNodeOption(name: string, flag: Option): boolean {
+  const shared = findOption(name);
+  return flag.isReused === true || (shared !== undefined && flag === optionOf(shared));
+}
+
 /**
  * Returns a message for each invalid value of the command's own flags. Node options are validated
  * with the configuration instead.
@@ -29,9 +36,7 @@ export function isOn(name: string, called: Called): boolean {
 export function ownFlagProblems(command: Command, given: Invocation['flags']['given']): string[] {
   return given.flatMap(({ option: name, origin, text }) => {
     const own = command.flags[name];
-    const shared = findOption(name);
-    const isShared = own?.isReused || (shared !== undefined && own === optionOf(shared));
-    const kind = isShared ? undefined : own?.kind;
+    const kind = own === undefined || isNodeOption(name, own) ? undefined : own.kind;
     if (kind === undefined || kind.parse(text) !== undefined) return [];
     return [`${origin} ${JSON.stringify(text)} must be ${kind.allowed}.`];
   });

@@ -1,7 +1,8 @@
 import type { Command } from '../cli/command.ts';
 import { withDefault } from '../cli/help.ts';
+import { isNodeOption } from '../cli/own-flags.ts';
 import type { Option } from '../config/option.ts';
-import { findOption, optionNames, optionOf } from '../config/options.ts';
+import { optionNames, optionOf } from '../config/options.ts';
 
 /** Generates `e2d(1)` from the `--help` texts. */
 export function manPage(commands: readonly Command[], version: string): string {
@@ -33,8 +34,8 @@ export function manPage(commands: readonly Command[], version: string): string {
 }
 
 function section({ words, summary, argument, flags, examples }: Command): readonly string[] {
-  const own = Object.entries(flags).filter(([name]) => findOption(name) === undefined);
-  const shared = Object.keys(flags).filter((name) => findOption(name) !== undefined);
+  const own = Object.entries(flags).filter((flag) => !isNodeOption(...flag));
+  const shared = Object.entries(flags).flatMap((flag) => (isNodeOption(...flag) ? [flag[0]] : []));
   return [
     `.SS "${escaped(['e2d', ...words, ...(argument ? [argument.name] : [])].join(' '))}"`,
     escaped(summary),

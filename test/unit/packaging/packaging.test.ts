@@ -41,6 +41,15 @@ test('the man page has every command and option, and causes no groff warning', (
   expect(complaints).toBe('');
 });
 
+test('the man page describes a flag that only shares its name with a node option', () => {
+  const sections = manPage(commands, '1.2.3').replaceAll('\\-', '-').split(/^\.S[SH] /m);
+  const sectionOf = (name: string) => sections.find((one) => one.startsWith(`"e2d ${name}"`));
+  expect(sectionOf('pki init')).toContain('\\fB--name\\fR');
+  expect(sectionOf('pki init')).not.toMatch(/^Node options:.* name[,.]/m);
+  expect(sectionOf('run')).toMatch(/^Node options:.* name[,.]/m);
+  expect(sectionOf('status')).toMatch(/^Node options:.* data-dir[,.]/m);
+});
+
 test('the licence file covers all packages, with each text once', () => {
   const text = licences();
   for (const { name, version } of productionPackages())
