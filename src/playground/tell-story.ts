@@ -18,18 +18,18 @@ export interface TellOptions {
 export async function runStory(story: Story, options: TellOptions): Promise<boolean> {
   const { print, signal, start } = options;
   const startedMs = performance.now();
-  print(`Story ${story.name}: ${story.summary}`);
+  print(`Script ${story.name}: ${story.summary}`);
   const playground = await start(({ who, text }) => print(`      ${who} ${text}`));
   try {
     await raceWith(signal, story.tell(playground, stepper(print, signal)));
-    print(`Story ${story.name} ended as expected after ${seconds(startedMs)}.\n`);
+    print(`Script ${story.name} ended as expected after ${seconds(startedMs)}.\n`);
     return true;
   } catch (error) {
     signal.throwIfAborted();
     print(`   NOT as expected: ${textOf(error)}.`);
     if (!(error instanceof StoryFailed) && error instanceof Error) print(`   ${error.stack}`);
     for (const line of lastWords(playground)) print(line);
-    print(`Story ${story.name} failed after ${seconds(startedMs)}.\n`);
+    print(`Script ${story.name} failed after ${seconds(startedMs)}.\n`);
     return false;
   } finally {
     await playground.destroy();

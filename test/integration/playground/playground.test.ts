@@ -89,7 +89,7 @@ describe('e2d playground --script', () => {
     );
     expect(run.output).toMatch(/n\d decides to restart-existing: .* \(rule S9\)/);
     expect(run.output).toMatch(/Done after [\d.]+ s: (\d+) of \1 are present\./);
-    expect(run.output).toMatch(/Story kill-leader ended as expected after [\d.]+ s\.\n/);
+    expect(run.output).toMatch(/Script kill-leader ended as expected after [\d.]+ s\.\n/);
     expectNothingLeft(sandboxes);
   });
 
