@@ -121,7 +121,7 @@ export function reachRequest({ data, identity }: MemberContext): EffectInput<'re
   return {
     requiredSize: identity.requiredSize,
     ...(servedWithout === undefined ? {} : { servedWithout }),
-    ...because('S2', 'the raft log position is needed to detect an older copy of the disk'),
+    ...because('S2', 'the raft log position reveals an older copy of the disk'),
   };
 }
 

@@ -88,7 +88,7 @@ function frame(
     return [...lines, ...Array.from({ length: rows - lines.length }, () => '')];
   }
   const hidden = lines.length - rows + 1;
-  const rest = line(screen, [[`… ${hidden} more lines: the terminal is too short`, 'dim']]);
+  const rest = line(screen, [[`… ${hidden} more lines: terminal too short`, 'dim']]);
   return [...lines.slice(0, rows - 1), rest];
 }
 

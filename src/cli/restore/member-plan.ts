@@ -2,6 +2,7 @@ import type { Identity } from '../../../machines/facts.ts';
 import type { NamedMember } from '../../backup/restore/plan-by-hand.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
+import { countOf } from '../output/amounts.ts';
 
 export interface MembersGiven {
   /** A validated `name=url,...` list. */
@@ -38,7 +39,9 @@ export function memberPlanOf(
     ...problemsOfSeveral(given, members),
     ...(members.length === requiredSize
       ? []
-      : [`--initial-cluster lists ${members.length} members, but -n is ${requiredSize}.`]),
+      : [
+          `--initial-cluster lists ${countOf(members.length, 'member')}, but -n is ${requiredSize}.`,
+        ]),
     ...(own === undefined
       ? [`--initial-cluster does not include this node's peer URL ${peerUrl}.`]
       : []),

@@ -148,7 +148,7 @@ function changeOfMembers({ context }: NodeSnapshot, { members }: Reported): stri
   const name = namesOf(members.filter(({ id }) => id === memberId));
   const left = (timeoutMs: number) => wholeSeconds(Math.max(0, timeoutMs - (lastMs - sinceMs)));
   return ground === 'gone'
-    ? `wait for ${name}. Start it, or start e2d on a new machine, which can replace it in ` +
+    ? `wait for ${name}. Start it, or run e2d on a new machine, which can replace it in ` +
         `${left(healthCheckTimeoutMs)} (rule S11)`
     : `wait for the learner ${name} to catch up, then promote it. It has ` +
         `${left(learnerTimeoutMs)} left (rule S13)`;

@@ -246,7 +246,7 @@ describe('a manual restore of three nodes', () => {
     expect(err).toContain('"latest" or a time may select a different restore point on each node');
     const other = ['--initial-cluster', 'x=http://10.1.1.1:2380', ...store, '--yes'];
     const misfit = await restore('latest', ...flagsOf(first, 3), ...other);
-    expect(misfit.err).toContain('lists 1 members, but -n is 3.');
+    expect(misfit.err).toContain('lists 1 member, but -n is 3.');
     expect(misfit.err).toContain("does not include this node's peer URL http://");
   });
 });

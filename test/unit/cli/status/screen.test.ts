@@ -61,7 +61,7 @@ const oneDown: StatusReport = {
   ),
   membersAgeMs: 12_000,
   peers: withN3({ liveness: 'failed' }),
-  next: 'wait for n3. Start it, or start e2d on a new machine, which can replace it in 1m (rule S11)',
+  next: 'wait for n3. Start it, or run e2d on a new machine, which can replace it in 1m (rule S11)',
   safeToStopOne: { safe: false, reason: '2 of 3 voters are healthy, and quorum needs all of them' },
   warnings: ['certificates on n2 are expiring. Run "e2d status" there for details'],
 };

@@ -71,7 +71,7 @@ describe('the next action in the status', () => {
     [
       'a member that is down',
       { answering: ['a', 'b'], peers: [peer('b', { ...serving, unreachable: ['mc'] })] },
-      /wait for c\. Start it, or start e2d on a new machine, which can replace it in 1m \(rule S11\)/,
+      /wait for c\. Start it, or run e2d on a new machine, which can replace it in 1m \(rule S11\)/,
     ],
     [
       'a new member',
