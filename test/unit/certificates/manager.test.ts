@@ -74,7 +74,7 @@ test('S14: etcd is not stopped for a CA bundle that it could not start with', as
   expect(await refusal()).toBeUndefined();
   await appendFile(tls.caCertFile, added.key);
   expect(await refusal()).toMatch(
-    /^The CA file .*ca\.crt contains PEM blocks that are not certificates\. Take all .* leaks$/,
+    /^The CA file .*ca\.crt contains PEM blocks that are not certificates\. Remove them\. .* is exposed$/,
   );
 });
 

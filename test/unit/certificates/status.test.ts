@@ -31,7 +31,7 @@ function reading(changes: Partial<CertificateReading>): ChartRun {
 
 const refused = () => reading({ inFiles: 'y' }).done('takeTurn', { kind: 'refused', refusal });
 const warningsOf = ({ snapshot }: ChartRun) =>
-  statusReport(snapshot, inputs).warnings.filter((one) => /authorit|certificate/.test(one));
+  statusReport(snapshot, inputs).warnings.filter((one) => /\bCAs?\b|certificate/.test(one));
 
 test('does not warn when the certificates are in order', () => {
   expect(warningsOf(reading({}))).toEqual([]);

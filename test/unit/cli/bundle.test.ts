@@ -107,7 +107,10 @@ describe('on a node whose e2d is down', () => {
     const segment = '20260101T000000Z-n3-0001.jsonl.gz';
     expect(files.map(({ name }) => name)).toEqual(['incident.gz', 'incident.gz', segment]);
     const missing = await callE2d('replay', '--web', bundle, join(directory, 'none'));
-    expect(missing).toMatchObject({ exit: 2, err: expect.stringContaining('cannot be read') });
+    expect(missing).toMatchObject({
+      exit: 2,
+      err: expect.stringContaining('Cannot read the event log'),
+    });
   });
 
   test('--since selects segments, but always the newest', async () => {
@@ -250,7 +253,7 @@ test('keeps the newest segments within the budget, and cuts off damaged lines', 
   const read = async (name: string) => Buffer.from(logs[name] ?? '');
   const { segments, warnings } = await takeSegments(['c', 'b', 'a'], read, 20);
   expect(segments.map(({ name, content }) => `${name} ${content}`)).toEqual(['b {}\n', 'c {}\n']);
-  expect(warnings.join()).toMatch(/b is damaged.*Left out 1 event log segment: the size limit/);
+  expect(warnings.join()).toMatch(/b is damaged.*Omitted 1 event log segment: the size limit/);
 });
 
 describe('replay refuses a bundle', () => {

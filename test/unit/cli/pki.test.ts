@@ -127,7 +127,7 @@ describe('e2d pki gencerts', () => {
   });
 
   test.each([
-    ['no authority', ['--ca-cert', 'nowhere.crt'], 'E2D_PKI_FILE', 'nowhere.crt cannot be read'],
+    ['no authority', ['--ca-cert', 'nowhere.crt'], 'E2D_PKI_FILE', 'nowhere.crt: ENOENT'],
     ['a bad host', ['--hosts', 'a b'], 'E2D_PKI_NAME', '"a b" is neither an IP address'],
   ])('with %s writes nothing', async (_, flags, code, told) => {
     await init();
@@ -188,7 +188,7 @@ describe('e2d pki renew', () => {
     expect(after.serial).not.toBe(before.serial);
     expect(after).toMatchObject({ names: before.names, usages: before.usages });
     expect(await readFile(at('server.key'), 'utf8')).not.toBe(keyBefore);
-    expect(await done('status', '--dir', dir)).not.toContain('WRONG');
+    expect(await done('status', '--dir', dir)).not.toContain('PROBLEM');
   });
 
   test('renews nothing if one certificate is from another CA', async () => {
@@ -261,7 +261,9 @@ describe('with the configuration of a node', () => {
     expect(own.exit).toBe(0);
     expect(own.out).toMatch(/^Wrote .*server\.crt and its key .*own\.pem, valid until [^\n]*\n$/);
     expect(own.err).toContain(`Warning: ${at('members/peer.crt')} was not renewed.`);
-    expect(own.err).toContain(`do: e2d pki renew --config ${config} --ca-key KEY`);
+    expect(own.err).toContain(
+      `${at('members.crt')}: e2d pki renew --config ${config} --ca-key KEY`,
+    );
     const [renewed] = await serials();
     expect(await serials()).toEqual([expect.not.stringMatching(`^${server}$`), peer]);
     const others = await pki('renew', '--config', config, '--ca-key', at('members.key'));

@@ -140,7 +140,7 @@ describe('the check', () => {
     const [header = ''] = textOf(settledRun()).split('\n');
     await writeFile(join(folder, 'begun.jsonl'), `${header}\n`);
     const { exit, out } = await replay('begun.jsonl');
-    expect([exit, out]).toEqual([0, 'The logs hold no entry.\n']);
+    expect([exit, out]).toEqual([0, 'The logs have no entries.\n']);
   });
 });
 
@@ -155,7 +155,7 @@ describe('--states', () => {
         .map(([node = '', seq = '']) => `${node.padEnd(6)} ${seq.padStart(6)} `),
     );
     expect(lines.at(-1)).toMatch(
-      /^2026-01-02T10:01:02.130Z a {10}66 members.observed {11}membership.suspecting → membership.removing .*S11: member c/,
+      /^2026-01-02T10:01:02.130Z a {10}66 members.observed {11}membership.suspecting → membership.removing .*S11: .*member c/,
     );
   });
 
@@ -182,8 +182,8 @@ describe('--why', () => {
   test('shows the event, the decision with its facts and rule, and what changed', async () => {
     const { exit, out } = await replay('--why', '66', 'removal.jsonl');
     expect(exit).toBe(0);
-    expect(out).toContain('2 of 3 members answered to the sweep.');
-    expect(out).toContain('act by restart-existing, as decided at entry 2');
+    expect(out).toContain('2 of 3 members responded to the health check.');
+    expect(out).toContain('act via restart-existing, decided at entry 2');
     expect(out).toContain('ownData = readable');
     expect(out).toContain('[removalIsDue] (S11)');
     expect(out).toContain('S11: A member is removed only on sustained, independent evidence');
@@ -236,7 +236,7 @@ describe('a diagram', () => {
   test('requires the logs of a single node', async () => {
     await write('c.jsonl', settledRun({}, 'c'));
     const { exit, err } = await replay('--svg', 'removal.jsonl', 'c.jsonl');
-    expect([exit, err]).toEqual([2, expect.stringContaining('these logs are of a, c')]);
+    expect([exit, err]).toEqual([2, expect.stringContaining('these logs are from a, c')]);
   });
 });
 
@@ -244,7 +244,7 @@ describe('--what-if', () => {
   test('prints the first decision that differs, both sides', async () => {
     const { exit, out } = await replay('--what-if', 'health-check-timeout=20s', 'removal.jsonl');
     expect(exit).toBe(0);
-    expect(out).toMatch(/^a would have done otherwise at entry 26, 2026-01-02T10:00:22.130Z/);
+    expect(out).toMatch(/^a would have acted differently at entry 26, 2026-01-02T10:00:22.130Z/);
     expect(out).toMatch(/State, as recorded\n.*membership.suspecting/);
     expect(out).toMatch(/State, with --what-if\n.*membership.removing/);
     expect(out).toMatch(/Effects, with --what-if\n {2}start remove \(S11: .*20 s/);
@@ -252,25 +252,28 @@ describe('--what-if', () => {
 
   test('reports the number of entries if nothing differs', async () => {
     const { exit, out } = await replay('--what-if', 'learner-timeout=1h', 'removal.jsonl');
-    const said = 'Nothing would have differed in 67 entries, with learner-timeout=1h.\n';
+    const said = 'With learner-timeout=1h, no decision would have changed in 67 entries.\n';
     expect([exit, out]).toEqual([0, said]);
   });
 });
 
 describe('bad input exits with 2 and a clear message', () => {
   test.each([
-    [['--data-dir', '/nowhere'], 'The event log /nowhere/e2d/events cannot be read'],
+    [['--data-dir', '/nowhere'], 'Cannot read the event log /nowhere/e2d/events'],
     [['--until', 'soon', 'removal.jsonl'], '--until "soon" must be a sequence number'],
-    [['--until', '900', 'removal.jsonl'], 'There is no entry 900 of a in these logs'],
+    [['--until', '900', 'removal.jsonl'], 'These logs have no entry 900 of a'],
     [['--from', '2030-01-01', 'removal.jsonl'], 'no entry at 2030-01-01T00:00:00.000Z'],
-    [['--why', 'z:3', 'removal.jsonl'], 'There is no run z in these logs, only a.'],
-    [['--what-if', 'log-level=info', 'removal.jsonl'], 'These are: required-cluster-size,'],
+    [['--why', 'z:3', 'removal.jsonl'], 'Cannot find the run z. These logs contain a.'],
+    [['--what-if', 'log-level=info', 'removal.jsonl'], 'Choose one of: required-cluster-size,'],
     [['--what-if', 'n=2', 'removal.jsonl'], '--what-if n "2" must be 1, 3, 5 or 7.'],
     [['--what-if', 'n', 'removal.jsonl'], 'must be KEY=VALUE'],
-    [['--states', '--why', '3', 'removal.jsonl'], 'Only one of --states, --why'],
-    [['--why', '3', '--until', '4', 'removal.jsonl'], '--why is a moment itself'],
-    [['--svg', '--format', 'json', 'removal.jsonl'], '--svg cannot be --format json too.'],
-    [['none.jsonl'], 'cannot be read'],
+    [['--states', '--why', '3', 'removal.jsonl'], 'cannot be used together: --states, --why'],
+    [
+      ['--why', '3', '--until', '4', 'removal.jsonl'],
+      '--why cannot be used with --from or --until',
+    ],
+    [['--svg', '--format', 'json', 'removal.jsonl'], '--svg cannot be used with --format json.'],
+    [['none.jsonl'], 'Cannot read the event log'],
   ])('%j', async (args, sentence) => {
     const { exit, out, err } = await replay(...args);
     expect({ exit, out }).toEqual({ exit: 2, out: '' });
@@ -280,7 +283,10 @@ describe('bad input exits with 2 and a clear message', () => {
   test('an entry number that is in two runs needs a run label', async () => {
     await write('two.jsonl', settledRun({}, 'a', '2026-01-02T11:00:00.000Z'));
     const { exit, err } = await replay('--why', '3', 'removal.jsonl', 'two.jsonl');
-    expect([exit, err]).toEqual([2, expect.stringContaining('Entry 3 is in 2 runs: a#1, a#2.')]);
+    expect([exit, err]).toEqual([
+      2,
+      expect.stringContaining('Entry 3 is ambiguous, because the logs contain 2 runs: a#1, a#2.'),
+    ]);
     const { out } = await replay('--why', 'a#2:3', 'removal.jsonl', 'two.jsonl');
     expect(out).toMatch(/^Entry 3 of a#2, 2026-01-02T11:00:00.030Z/);
   });

@@ -120,7 +120,7 @@ describe('bad usage exits with 2, and prints the reason and a remedy', () => {
     ],
     [
       ['completion', 'csh'],
-      'e2d: "e2d completion" needs one of bash, zsh, fish, not "csh".',
+      'e2d: "e2d completion" needs one of bash, zsh, fish, but got "csh".',
       '"e2d completion --help"',
     ],
     [

@@ -47,7 +47,7 @@ describe('progress', () => {
   }
 
   test('prints a line at each quarter of a large transfer, and none for a small one', () => {
-    const lines = [0, 25, 50, 75, 100].map((percent) => `Saving: ${percent} % of 100.0 MiB\n`);
+    const lines = [0, 25, 50, 75, 100].map((percent) => `Saving: ${percent}% of 100.0 MiB\n`);
     expect(shown(false, 100 * mebibyte, 1000)).toEqual(lines);
     expect(shown(false, mebibyte, 1000)).toEqual([]);
   });
@@ -56,7 +56,7 @@ describe('progress', () => {
     const drawn = shown(true, 100 * mebibyte, 1000);
     expect(drawn).toHaveLength(102);
     expect(drawn[50]).toBe(
-      `\r\u001b[K[${'#'.repeat(15)}${'-'.repeat(15)}] Saving: 50 % of 100.0 MiB`,
+      `\r\u001b[K[${'#'.repeat(15)}${'-'.repeat(15)}] Saving: 50% of 100.0 MiB`,
     );
     expect(drawn.at(-1)).toBe('\r\u001b[K');
   });
@@ -129,10 +129,10 @@ describe('the snapshot views', () => {
     const text = renderSnapshot(own, view);
     expect(text).toMatch(/^stored +4 bytes, gzip, encrypted with key abc$/m);
     expect(text).toMatch(
-      /^restore test +failed 1m ago .* with etcd 3\.6\.14 in 1\.5 s: Its hash is/m,
+      /^restore test +FAILED 1m ago .* with etcd 3\.6\.14 in 1\.5 s: Its hash is/m,
     );
-    expect(text).toMatch(/^stored size +2048 bytes$/m);
-    expect(text).toMatch(/^restored\? +No\. It is so\.$/m);
+    expect(text).toMatch(/^current size +2048 bytes$/m);
+    expect(text).toMatch(/^auto-restore +No\. It is so\.$/m);
     expect(renderSnapshot(single, view)).toMatch(
       /^origin +the original e2d's single snapshot file/m,
     );

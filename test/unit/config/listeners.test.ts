@@ -237,11 +237,11 @@ describe('refusals', () => {
   });
   test('a conflict with the port of the second client listener', async () => {
     const flags = { 'client-addr': '10.0.0.5:1', 'peer-addr': '127.0.0.1:1' };
-    expect(await refusal({ flags })).toMatch(/--client-addr and --peer-addr are both/);
+    expect(await refusal({ flags })).toMatch(/--client-addr and --peer-addr both use/);
   });
   test('the same port on all addresses and on one of them', async () => {
     const flags = { 'peer-addr': '0.0.0.0:1', 'gossip-addr': '10.0.0.5:1' };
-    expect(await refusal({ flags })).toMatch(/--peer-addr and --gossip-addr are both 10.0.0.5:1/);
+    expect(await refusal({ flags })).toMatch(/--peer-addr and --gossip-addr both use 10.0.0.5:1/);
   });
   test('but not the same port on two addresses', async () => {
     const flags = { 'peer-addr': '10.0.0.5:1', 'gossip-addr': '10.0.0.6:1' };

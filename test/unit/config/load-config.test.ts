@@ -292,7 +292,7 @@ describe('the config file', () => {
     ['name: [a, b]', /name in .* must be a single value: ./],
     ['name: {a: b}', /must be a single value/],
     ['config: other.yaml', /config in .* is not allowed in a config file/],
-    ['name: a\nname: b', /line 2 gives name a second time/],
+    ['name: a\nname: b', /line 2 sets name a second time/],
     ['name: &x [*x]\n', /cannot be read \(Alias resolution is disabled\)/],
     ['name: a\n  b: c', /is not valid YAML/],
   ])('%j is refused', async (yaml, expected) => {
@@ -345,7 +345,9 @@ describe('contradictory settings are refused', () => {
     expect(alone.requiredSize).toBe(1);
     const files = { '/state/identity.json': '{}' };
     const old = await load({ flags: { ...flags, 'state-dir': '/state' }, files });
-    expect(old.warnings).toContainEqual(expect.stringMatching(/--peer-discovery looks for/));
+    expect(old.warnings).toContainEqual(
+      expect.stringMatching(/--peer-discovery is set, but the cluster size is not/),
+    );
   });
 
   test('a misspelled variable, which leaves the intended one unset', async () => {

@@ -36,6 +36,6 @@ test.each(['/var/lib/etcd/e2d', '/var/lib/etcd'])(
   'an observer refuses to write to %s',
   async (stateDir) => {
     const message = await refusal({ flags: { ...flags, 'state-dir': stateDir } });
-    expect(message).toContain('--observe needs a --state-dir outside of /var/lib/etcd');
+    expect(message).toContain('--observe needs a --state-dir outside /var/lib/etcd');
   },
 );

@@ -18,11 +18,11 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   ],
   'data-dir': [
     ['da\u0000ta', /a directory path/],
-    [`/${'x'.repeat(120)}`, /control socket .* longer than/],
+    [`/${'x'.repeat(120)}`, /control socket .* exceeds the limit of 107 bytes/],
   ],
   'state-dir': [
     ['st\u0007ate', /a directory path/],
-    [`/${'x'.repeat(120)}`, /control socket .* longer than/],
+    [`/${'x'.repeat(120)}`, /control socket .* exceeds the limit of 107 bytes/],
   ],
   host: [
     ['10.0.0.5:2379', /without a port/],
@@ -36,16 +36,16 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['10.0.0.5:65536', /an address such as/],
     ['10.0.0.5:http', /an address such as/],
     ['[2001:db8::5', /an address such as/],
-    [':2380', /--client-addr and --peer-addr are both .*:2380/],
+    [':2380', /--client-addr and --peer-addr both use .*:2380/],
   ],
   'peer-addr': [
     ['a b', /an address such as/],
     ['[10.0.0.5]:2380', /an address such as/],
-    [':7980', /--peer-addr and --gossip-addr are both/],
+    [':7980', /--peer-addr and --gossip-addr both use/],
   ],
   'gossip-addr': [
     ['2379', /an address such as/],
-    [':2379', /--client-addr and --gossip-addr are both/],
+    [':2379', /--client-addr and --gossip-addr both use/],
   ],
   'control-addr': [
     ['10.0.0.5:0', /an address such as/],

@@ -107,7 +107,9 @@ describe('a file in the state directory', () => {
 
   test('of any other kind has the same size limit', async () => {
     await writeFile(join(folder, 'manifest.json'), ' '.repeat(2 ** 20 + 1));
-    await expect(readSmallFile(join(folder, 'manifest.json'))).rejects.toThrow('more than 1048576');
+    await expect(readSmallFile(join(folder, 'manifest.json'))).rejects.toThrow(
+      'exceeds the limit of 1048576',
+    );
   });
 
   test('that claims giant database pages is damaged, and allocates no memory for them', async () => {
@@ -148,9 +150,11 @@ describe('external input', () => {
       const header = decodeHeader(Buffer.from(line));
       return header instanceof LineProblem ? header.problem : null;
     };
-    expect(problemOf(`{${head},"version":${deep}}`)).toBe('its format version is no number');
+    expect(problemOf(`{${head},"version":${deep}}`)).toBe('its format version is not a number');
     const checkpoint = `{"value":${objects}}`;
-    expect(problemOf(`{${head},"version":1,"checkpoint":${checkpoint}}`)).toMatch(/nests too deep/);
+    expect(problemOf(`{${head},"version":1,"checkpoint":${checkpoint}}`)).toMatch(
+      /nested too deeply/,
+    );
   });
 
   test('is truncated in error messages', () => {

@@ -138,7 +138,7 @@ describe('an issued certificate', () => {
     [{ hosts: ['a b'] }, /"a b" is neither/],
     [{ commonName: '' }, /must have 1 to 64 printable characters, but got ""/],
     [{ commonName: 'x'.repeat(65) }, /must have 1 to 64/],
-    [{ organizations: ['a\nb'] }, /not "a\\nb"/],
+    [{ organizations: ['a\nb'] }, /but got "a\\nb"/],
   ] as const)('is refused with %j', async (wrong, message) => {
     await expect(authority.issue({ ...leaf, ...wrong })).rejects.toEqual(
       refusal('E2D_PKI_NAME', message),
@@ -199,15 +199,15 @@ describe('a CA is opened', () => {
 
   test.each([
     ['of another certificate', { key: pem('other') }, /does not match the CA certificate/],
-    ['of another kind', { key: pem('ed25519') }, /kind ed25519/],
-    ['that is weak', { key: pem('weak') }, /RSA key of 1024 bits; 2048 are needed/],
+    ['of another kind', { key: pem('ed25519') }, /type ed25519/],
+    ['that is weak', { key: pem('weak') }, /RSA key of 1024 bits; at least 2048 are required/],
     ['that is none', { key: 'no key' }, /Cannot read the private key/],
     ['without a certificate', { certificate: '' }, /contains no PEM certificate/],
     ['among far too many', { certificate: toPem('CERTIFICATE', Buffer.alloc(9)).repeat(65) }, /65/],
     [
       'with a damaged certificate',
       { certificate: toPem('CERTIFICATE', Buffer.from('3003020101', 'hex')) },
-      /cannot be read/,
+      /Cannot parse the CA certificate/,
     ],
   ])('never with a key %s', (_, wrong, message) => {
     expect(() => openAuthority({ ...pair, ...wrong })).toThrow(
@@ -271,7 +271,7 @@ describe('a renewed certificate', () => {
       refusal('E2D_PKI_AUTHORITY', /was not signed by the CA "e2d-ca"/),
     );
     await expect(authority.renew('nothing', { now })).rejects.toEqual(
-      refusal('E2D_PKI_FILE', /no certificate/),
+      refusal('E2D_PKI_FILE', /no PEM certificate/),
     );
   });
 });
@@ -324,7 +324,7 @@ describe('a certificate reissued under another CA', () => {
       refusal('E2D_PKI_AUTHORITY', /^The certificate to reissue was not signed by a trusted CA/),
     );
     expect(() => authority.reissue('nothing', options)).toThrow(
-      refusal('E2D_PKI_FILE', /no certificate/),
+      refusal('E2D_PKI_FILE', /no PEM certificate/),
     );
   });
 
@@ -348,7 +348,7 @@ describe('a certificate reissued under another CA', () => {
     const weak = old.issue('node', ['10.0.0.5'], { ...lifetime, rsaBits: 1024 });
     const options = { trusted: old.certificate, now };
     expect(() => authority.reissue(weak.certificate, options)).toThrow(
-      refusal('E2D_PKI_AUTHORITY', /for an RSA key of 1024 bits/),
+      refusal('E2D_PKI_AUTHORITY', /has an RSA key of 1024 bits/),
     );
     expect(() => authority.reissue(old.certificate, options)).toThrow(
       refusal('E2D_PKI_FILE', /"old" is a CA certificate\. A CA must be rotated, not renewed/),

@@ -75,8 +75,7 @@ describe('each flaw has its own message', () => {
     ],
     [
       { ...base, certificate: pem(good.certificate.replace('MII', 'AAA')) },
-      'unreadable-certificate: The file /etc/s.crt cannot be used: Cannot parse ' +
-        'certificate 1 in the file.',
+      'unreadable-certificate: Cannot use /etc/s.crt: Cannot parse ' + 'certificate 1 in the file.',
     ],
     [
       { ...base, key: key(good.certificate) },
@@ -137,7 +136,7 @@ describe('each flaw has its own message', () => {
     [
       { ...base, hosts: ['10.0.0.1', '10.0.0.2', 'a.b.db.example', 'etcd server'] },
       'wrong-host: The certificate /etc/s.crt is not valid for 10.0.0.2, a.b.db.example, ' +
-        'etcd server: it lists db1.example, *.db.example, 10.0.0.1, 127.0.0.1.',
+        'etcd server: it lists only db1.example, *.db.example, 10.0.0.1, 127.0.0.1.',
     ],
     [
       { ...files(root.issue('db9.example', [], life), root.certificate), hosts: ['db9.example'] },
@@ -149,7 +148,7 @@ describe('each flaw has its own message', () => {
         hosts: ['10.0.0.2'],
       },
       'wrong-host: The certificate /etc/s.crt is not valid for 10.0.0.2: it lists ' +
-        `${Array(20).fill('10.0.0.1').join(', ')} and 2 more.`,
+        `only ${Array(20).fill('10.0.0.1').join(', ')} and 2 more.`,
     ],
   ])('%#', (request, sentence) => {
     expect(told(request)).toEqual([sentence]);

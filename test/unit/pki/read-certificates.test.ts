@@ -84,7 +84,7 @@ test('a damaged certificate is identified by its position', () => {
   expect(() => readCertificates(authority.certificate + damaged)).toThrow(
     expect.objectContaining({
       code: 'E2D_BAD_CERTIFICATE',
-      message: expect.stringMatching(/^Certificate 2 /),
+      message: expect.stringMatching(/^Cannot parse certificate 2 /),
     }),
   );
 });
@@ -107,7 +107,7 @@ test('more than 64 certificates are refused unparsed, and 64 are checked quickly
   expect(flaws).toEqual([]);
   const tooMany = examine({ certificate: { ...chain, pem: `${chain.pem}${leaf}` }, ...asked });
   expect(tooMany.map(({ sentence }) => sentence)).toEqual([
-    'The file /chain.crt cannot be used: The file contains 65 certificates, and the limit is 64.',
+    'Cannot use /chain.crt: The file contains 65 certificates, and the limit is 64.',
   ]);
   expect(cpuMs()).toBeLessThan(5_000);
 });

@@ -13,14 +13,14 @@ const linesOf = (view: typeof wiped, size: typeof wide) => renderPlayground(view
 describe('the screen', () => {
   test('shows nodes, states, leader, writes and events', () => {
     const text = renderPlayground(wiped, wide);
-    expect(text).toContain('e2d playground  3 nodes  quorum held, n1 leads  1:05');
+    expect(text).toContain('e2d playground  3 nodes  quorum held, leader n1  1:05');
     expect(text).toContain('41 writes/s  2345 acknowledged, longest gap 2.1 s  ▁▂▄██');
     expect(text).toMatch(/^ {2}n1 +e2d, etcd +leader +healthy +voting +bootstrap-new *$/m);
     expect(text).toMatch(
       /^> n2 +e2d, etcd +learner +healthy +learning +remove-dead-then-rejoin *$/m,
     );
     expect(text).toMatch(/^ {2}n3 +paused +follower +unhealthy +no answer *$/m);
-    expect(text).toMatch(/^n2 is in active\.running\.\(etcd\.up\.healthy/m);
+    expect(text).toMatch(/^n2 is in state active\.running\.\(etcd\.up\.healthy/m);
     expect(text).toMatch(/^next: promote this learner once .* \(rule S13\)$/m);
     expect(text).toMatch(/^ 1:00 you take the disk of n2$/m);
     expect(text).toMatch(/^ 1:01 n2 {2}decides to remove-dead-then-rejoin: /m);
@@ -30,7 +30,7 @@ describe('the screen', () => {
   test('fits into 40 columns and 20 rows, with the most important details', () => {
     const lines = linesOf(wiped, narrow);
     expect(lines).toHaveLength(20);
-    expect(lines[0]).toBe('e2d  quorum held, n1 leads  1:05');
+    expect(lines[0]).toBe('e2d  quorum held, leader n1  1:05');
     expect(lines.slice(1, 3)).toEqual(['41 writes/s', '2345 acked, longest gap 2.1 s']);
     expect(lines[3]).toBe('client endpoint: 127.0.0.1:2379');
     expect(lines.slice(4, 8)).toEqual([

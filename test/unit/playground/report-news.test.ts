@@ -48,7 +48,9 @@ describe('between two reports of a node', () => {
       'reports that the new member abc was added as a learner',
     ]);
     const voter = { ...learner, name: 'm3', learner: false };
-    expect(eventsBetween(at(m1, m2, learner), at(m1, m2, voter))).toEqual(['sees member m3 vote']);
+    expect(eventsBetween(at(m1, m2, learner), at(m1, m2, voter))).toEqual([
+      'reports that member m3 was promoted to voter',
+    ]);
     expect(eventsBetween(at(m1, m2), at(m2))).toEqual(['reports that member m1 was removed']);
     const follower = named('m1', { leader: 'm2', members: [m2] });
     expect(eventsBetween({ ...follower, members: [m1, m2] }, follower)).toEqual([]);

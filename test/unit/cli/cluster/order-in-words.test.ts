@@ -12,5 +12,5 @@ test('a request whose settings failed is not listed as in progress', () => {
   expect(orderInWords(settings, ['n1'])).toMatch(/x; failed on n1, and is still requested$/);
   expect(orderInWords(settings, [])).toMatch(/x; in progress$/);
   expect(orderInWords(resize, ['n1'])).toMatch(/x; in progress$/);
-  expect(orderInWords({ ...settings, outcome: 'reached' }, ['n1'])).toContain('x; reached');
+  expect(orderInWords({ ...settings, outcome: 'reached' }, ['n1'])).toContain('x; completed');
 });

@@ -25,9 +25,9 @@ node                 ● active.running              1h
 │                    ● standing.voting             1h
 │                    ● pulse.beating               1h
 │                    ● succession.established      1h
-│    effect keepRecord for 1h: clients may delete what e2d has written of this cluster (rule S22)
-│    effect rememberReach for 1h: an older copy of its disk must be told from it (rule S2)
-│    effect publishCertificates for 1h: no change of authorities may lock anybody out (rule S18)
+│    effect keepRecord for 1h: a client may delete or overwrite the cluster record (rule S22)
+│    effect rememberReach for 1h: the raft log position reveals an older copy of the disk (rule S2)
+│    effect publishCertificates for 1h: a CA rotation must not lock out any node (rule S18)
 │    observers watchEtcd 1h, observeEtcd 1h, observeMembers 1h
 ├─ membership        ● suspecting                  4s
 ├─ backup            ● snapshots.idle              1h
@@ -42,15 +42,15 @@ node                 ● active.running              1h
 ├─ k8s-endpoints     ● left                        1h
 └─ control-store     ● left                        1h
 
-Decision   act: this node has its data, so it restarts from it
-           by rule S9: Restart is not bootstrap: nodes with data restart, and nothing is restored.
+Decision   act: this node has data, and restarts from it
+           rule S9: Nodes that have data restart from it, without a bootstrap or a restore.
            facts: ownData = readable, clusterAnswers = false, memberId = ma, peersAlive = 0,
              requiredSize = 3, store = none
-Next       wait for c: start it, or e2d on a new machine, which takes its place in 1m (rule S11)
-Recent     1h  → member.etcd.up.starting  launchEtcd came back
+Next       wait for c. Start it, or run e2d on a new machine, which can replace it in 1m (rule S11)
+Recent     1h  → member.etcd.up.starting  launchEtcd finished
            1h  → member.etcd.up.healthy, member.quorum.held, member.standing.voting, member.pulse.b…
-           1h  → member.succession.established  establishment has run out
-           4s  → membership.suspecting  2 of 3 members answer, not c; a leads
+           1h  → member.succession.established  timer establishment expired
+           4s  → membership.suspecting  2 of 3 members respond (unreachable: c); a is the leader
 
 MEMBER  ROLE      HEALTH     LAG  REVISION  DB SIZE  ADDRESS
 a       leader    healthy    0    900       4.0 KiB  http://a:2379
@@ -61,7 +61,7 @@ PEER  GOSSIP  STATUS       DATA          ADDRESS
 b     alive   running      readable      http://b:2380
 c     failed  was running  was readable  http://c:2380
 
-This life is recorded in /var/lib/e2d/events/000001.jsonl.
+Event log: recording to /var/lib/e2d/events/000001.jsonl
 Warning: etcd 3.4 is past its end of life`);
   });
 
@@ -71,7 +71,7 @@ Warning: etcd 3.4 is past its end of life`);
   });
 
   test('of a node that waits for an operator, on 40 columns', () => {
-    expect(renderInspect(asking, plain(40)).join('\n')).toBe(`Node a, no path taken yet
+    expect(renderInspect(asking, plain(40)).join('\n')).toBe(`Node a, no startup path chosen yet
 cluster c1 · no known leader · quorum
   unknown for 5s
 etcd 3.6.14 stopped, member ma · e2d
@@ -87,26 +87,26 @@ node
        surveyCluster 5s, observeStore 5s
 
 Decision
-  ask, until what it waits for is there
-  by rule S8: A lost disk is not a new
-    cluster.
+  ask (see "Waiting" below)
+  rule S8: A lost disk never leads to a
+    new cluster.
   facts: ownData = none, clusterAnswers
     = false, memberId = ma, peersAlive =
     0, requiredSize = 1, store = none
-Waits for
-  this node was member ma and its data
-    is gone, so there is nothing to
-    restart from (rule S8)
-  What to do: Bring the data back. To
-    start a new, empty cluster instead,
-    stop e2d, run "e2d reset", and start
-    e2d again.
+Waiting
+  this node was member ma, but its data
+    is missing, so it cannot restart
+    (rule S8)
+  What to do: Put the data back, or
+    mount its disk. To start a new,
+    empty cluster instead, stop e2d, run
+    "e2d reset", and start e2d again.
 Recent
-  5s  begins prepare (S18)  the node be…
-  5s  decides to ask (S8); → deciding.a…
+  5s  started prepare (S18)  node start…
+  5s  decision: ask (S8); → deciding.aw…
 
-This life is recorded in
-  /var/lib/e2d/events/000001.jsonl.
+Event log: recording to
+  /var/lib/e2d/events/000001.jsonl
 Warning: etcd 3.4 is past its end of
   life`);
   });
@@ -144,7 +144,7 @@ Warning: etcd 3.4 is past its end of
     const active = [...suspecting.active, added];
     const text = renderInspect({ ...suspecting, chart: other, active }, plain(100));
     expect(text.join('\n')).toMatch(/● active.dreaming +1s \(unknown to this version of e2d\)/);
-    expect(text.join('\n')).toContain('Warning: the node runs another version of e2d');
+    expect(text.join('\n')).toContain('Warning: the node runs a different version of e2d');
   });
 
   test('maps the states of an older release to the current charts', () => {
@@ -214,7 +214,7 @@ Warning: etcd 3.4 is past its end of
     expect(lines).toContain(
       '     effect promote (changeMembership) for 2s: it has caught up (rule S13)',
     );
-    expect(lines).toContain('This life is not recorded: the disk is full.');
+    expect(lines).toContain('Event log: not recording: the disk is full');
   });
 });
 

@@ -55,7 +55,7 @@ describe('a live view', () => {
       return { ...report, atMs };
     });
     await view.shows(/at 3/);
-    expect(view.text()).toContain('Live. Ctrl-C or q ends it.');
+    expect(view.text()).toContain('Live. Press q or Ctrl-C to quit.');
     expect(view.raw()).toContain(enter);
     expect(view.raw()).not.toContain(leave);
     view.end();
@@ -69,7 +69,7 @@ describe('a live view', () => {
       if (isAway) throw new E2dError('Gone.', { code: 'E2D_NOT_RUNNING' });
       return { ...report, atMs: 7 };
     });
-    await view.shows(/No answer for \d+s \(Gone\.\)/);
+    await view.shows(/No response for \d+s \(Gone\.\)/);
     isAway = false;
     await view.shows(/at 7/);
     view.end();
@@ -88,7 +88,7 @@ describe('a live view', () => {
   test('uses 80 columns and 24 rows if the terminal reports no size', async () => {
     const view = watching(() => report, { columns: 0, rows: 0 });
     await view.shows(/at \d+/);
-    expect(view.text()).toContain('Live. Ctrl-C or q ends it.');
+    expect(view.text()).toContain('Live. Press q or Ctrl-C to quit.');
     view.end();
     await view.finished;
   });
@@ -96,7 +96,7 @@ describe('a live view', () => {
   test('truncates output that does not fit, and says so', async () => {
     const view = watching(() => report, { columns: 40, rows: 2 });
     await view.shows(/Live/);
-    expect(view.text()).toContain('… 2 more lines: the terminal is too low');
+    expect(view.text()).toContain('… 2 more lines: terminal too short');
     expect(view.text()).not.toContain('at ');
     view.output.rows = 9;
     await view.shows(new RegExp(`at ${report.atMs}`));

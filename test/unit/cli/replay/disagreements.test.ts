@@ -82,25 +82,27 @@ describe('an action that e2d would have taken', () => {
         { at: 1685, ...ends('remove', overtaken) },
       ),
     ).toEqual([
-      'At 03:12:05 e2d would have removed member b: member b has been missing for 5 m by every kind of evidence. The other manager did nothing until 03:40:05, when the member was back.',
+      'At 03:12:05 e2d would have removed member b: member b has been missing for 5 m by every kind of evidence. The other manager had not done so by 03:40:05, when the member was back.',
     ]);
   });
 
   test('is reported with the delay if the other manager took it later', () => {
     expect(told({ at: 0, ...launch }, { at: 90, ...ends('launchEtcd', { pid: 0 }) })).toEqual([
-      'At 03:12:00 e2d would have started etcd on a: etcd ended, and its data is here. With the other manager it came to that at 03:13:30, 1m30s later.',
+      'At 03:12:00 e2d would have started etcd on a: etcd ended, and its data is here. The other manager did the same at 03:13:30, 1m30s later.',
     ]);
   });
 
   test('is reported as pending at the end of the log, also past midnight', () => {
     expect(told({ at: 0, ...launch }, { at: 75_600 })).toEqual([
-      expect.stringMatching(/had done nothing by 00:12:00 on 2026-02-01, where the log ends\.$/),
+      expect.stringMatching(/had not done so by the end of the log at 00:12:00 on 2026-02-01\.$/),
     ]);
   });
 
   test('is only counted if both took it at about the same time', () => {
     const all = lines({ at: 0, ...launch }, { at: 3, ...ends('launchEtcd', { pid: 0 }) });
-    expect(all).toEqual(['In 10m the two never differed, and once did the same within seconds.']);
+    expect(all).toEqual([
+      'In 10m, e2d and the other manager never disagreed, and took the same action within seconds once.',
+    ]);
   });
 
   test('is ignored if a rule forbids it', () => {
@@ -125,7 +127,7 @@ describe('an action that e2d would have taken', () => {
     );
     expect(found).toEqual([
       expect.stringMatching(/started etcd on a: .* at 03:13:00, 1m later/),
-      expect.stringMatching(/removed member b: .* until 03:15:20/),
+      expect.stringMatching(/removed member b: .* not done so by 03:15:20/),
     ]);
   });
 });
@@ -136,7 +138,7 @@ describe('an action of the other manager', () => {
     expect(
       told(before, { at: 60, ...sees([a, c]) }, { at: 61, node: 'c', ...sees([a, c]) }),
     ).toEqual([
-      'At 03:13:00 the other manager removed member b, which answered; no e2d here had a reason to yet.',
+      'At 03:13:00 the other manager removed member b, which was reachable; e2d had no reason to remove it yet.',
     ]);
   });
 
@@ -167,7 +169,7 @@ describe('an action of the other manager', () => {
     const learner = member('e', { learner: true });
     const first = { at: 0, ...sees([a, b, c]) };
     expect(told(first, { at: 2, ...sees([a, b, c, d, learner]) })).toEqual([
-      expect.stringMatching(/^At 03:12:02 the other manager added member d with a vote at once; /),
+      expect.stringMatching(/^At 03:12:02 the other manager added member d directly as a voter; /),
     ]);
   });
 
@@ -175,13 +177,13 @@ describe('an action of the other manager', () => {
     const first = { at: 0, ...sees([a, b, c]) };
     expect(lines(first, { at: 60, ...sees([a, b, c, member('d')]) })).toHaveLength(1);
     const unstarted = { at: 60, ...sees([a, b, c, member('d', { name: '' })]) };
-    expect(told(first, unstarted)).toEqual([expect.stringContaining('with a vote at once')]);
+    expect(told(first, unstarted)).toEqual([expect.stringContaining('directly as a voter')]);
   });
 
   test('is reported if e2d would have waited', () => {
     const deciding = { state: 'active.deciding.surveying', decision: waits };
     expect(told({ at: 0, ...deciding }, { at: 60, ...deciding }, { at: 61, state: up })).toEqual([
-      'At 03:13:01 the other manager started etcd on a; e2d would have waited on: b has data.',
+      'At 03:13:01 the other manager started etcd on a; e2d would have kept waiting: b has data.',
     ]);
   });
 
@@ -196,7 +198,7 @@ describe('an action of the other manager', () => {
       { at: 65, ...deciding, decision: later },
       { at: 70, run: 'a#2', state: 'active', ...ends('prepare', { adoptedPid: 7 }) },
     );
-    expect(found).toEqual([expect.stringMatching(/^At 03:13:00 .* waited on: b has data\.$/)]);
+    expect(found).toEqual([expect.stringMatching(/^At 03:13:00 .* kept waiting: b has data\.$/)]);
   });
 
   test('is ignored if e2d had stopped waiting', () => {

@@ -32,9 +32,21 @@ describe('S15: the latest lineage', () => {
       null,
       /Cannot tell which of the lineages .* is the latest/,
     ],
-    ['is that of the cluster the machine was in since', since(null), [first, later], 'l-2', /later continued/],
+    [
+      'is that of the cluster the machine was in since',
+      since(null),
+      [first, later],
+      'l-2',
+      /later continued/,
+    ],
     ['is that of nodes with later data', since('l-2'), [], 'l-2', /later continued as lineage l-2/],
-    ['is not known where nothing of it is left', since(null), [first], null, /in cluster c2, of/],
+    [
+      'is not known where nothing of it is left',
+      since(null),
+      [first],
+      null,
+      /belonged to cluster c2, which has no data/,
+    ],
   ])('%s', (_, successor, entries, lineage, sentence) => {
     const latest = latestLineage({ ...degraded.cluster, successor }, entries);
     expect(latest.lineage).toBe(lineage);

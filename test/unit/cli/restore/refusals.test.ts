@@ -36,8 +36,8 @@ describe('e2d restore', () => {
   });
 
   test.each([
-    ['waits for something else', awaiting('S8'), 'it waits: the policy is manual'],
-    ['is about to decide', { ...surveying, waitingFor: null }, 'it is surveying'],
+    ['waits for something else', awaiting('S8'), 'the policy is manual'],
+    ['is about to decide', { ...surveying, waitingFor: null }, 'its state is surveying'],
   ])('is refused while the node %s', (_, report, why) => {
     expect(() => restoreModeOf(report)).toThrow(`cannot restore now: ${why}`);
   });
@@ -72,5 +72,7 @@ describe('e2d recover', () => {
 
 test('a lineage that is not the cluster’s is refused', () => {
   refuseOtherLineage('l-1', 'l-1');
-  expect(() => refuseOtherLineage('l-2', 'l-1')).toThrow(/--lineage l-2 .* of lineage l-1/);
+  expect(() => refuseOtherLineage('l-2', 'l-1')).toThrow(
+    /--lineage l-2 .* the cluster's lineage l-1/,
+  );
 });

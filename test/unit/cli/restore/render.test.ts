@@ -43,22 +43,23 @@ function listing(...entries: readonly SnapshotEntry[]) {
 describe('the rollback preview', () => {
   test('shows the cluster next to the snapshot, and what will be discarded', () => {
     const text = renderRollback({ report: running, position: now, entry, nowMs });
-    expect(text.split('\n').slice(0, 10)).toEqual([
-      '          THE CLUSTER  SNAPSHOT 2026-11-21T07:00:00Z-000000004650-a1b2c3',
-      'lineage   l-1          l-1',
-      'revision  4711         4650',
-      'members   m1, m2, abc  m1, m2',
-      'taken     now          3h ago (2026-11-21T07:00:00Z)',
-      'size      25.0 MiB     25.0 MiB',
-      'keys                   120',
-      'proven                 yes, 2h ago',
+    expect(text.split('\n').slice(0, 11)).toEqual([
+      '              CLUSTER NOW  SNAPSHOT 2026-11-21T07:00:00Z-000000004650-a1b2c3',
+      'lineage       l-1          l-1',
+      'revision      4711         4650',
+      'members       m1, m2, abc  m1, m2',
+      'taken         now          3h ago (2026-11-21T07:00:00Z)',
+      'size          25.0 MiB     25.0 MiB',
+      'keys                       120',
+      'restore test               passed, 2h ago',
       '',
+      'Will be kept: the data as of revision 4650 (2026-11-21T07:00:00Z).',
       'Will be discarded: revisions 4651 to 4711 (61) and all writes until the restore starts.',
     ]);
     expect(text).toContain('e2d first takes a new snapshot');
     expect(text).toContain('does not serve clients during the rollback');
     expect(text).toContain(
-      'moved aside on all 3 nodes.\nWhat is moved aside is removed after seven days',
+      'moved aside: the current data on all 3 nodes.\nData that is moved aside is deleted after seven days',
     );
   });
 
@@ -74,7 +75,7 @@ describe('the rollback preview', () => {
 
   test('omits the key count if no restore test has counted the keys', () => {
     const text = renderRollback({ report: running, position: now, entry: ofOther, nowMs });
-    expect(text).toMatch(/^size .*\nproven +never$/m);
+    expect(text).toMatch(/^size .*\nrestore test +none$/m);
   });
 
   test('omits the cluster column on a narrow terminal', () => {
@@ -129,7 +130,7 @@ test('the preview for a lost cluster shows the snapshot that it is restored from
   const shown = (...peers: StatusReport['peers']) =>
     renderApproval({ report: { ...surveying, peers }, position: null, entry, nowMs });
   const text = shown({ ...m2, data: 'none', status: 'surveying' });
-  expect(text).toContain('snapshot  2026-11-21T07:00:00Z-000000004650-a1b2c3\n');
+  expect(text).toContain('snapshot      2026-11-21T07:00:00Z-000000004650-a1b2c3\n');
   expect(text).toContain(
     'No reachable node has data. All 3 nodes will restore this snapshot as a new lineage.',
   );
@@ -187,23 +188,23 @@ describe('the recovery sources of a cluster without quorum', () => {
 
   test('are listed with what each choice would lose', () => {
     expect(renderRecoverySources(view)).toBe(
-      `As seen from this node, cluster cdf818194e3a8c32 of lineage l-1 is without quorum.
-What is left of it:
+      `Cluster cdf818194e3a8c32 (lineage l-1) has no quorum, as seen from this node.
+Remaining sources:
 
-SOURCE                                    TERM  INDEX  REVISION  SIZE      AGE  PROVEN  WOULD LOSE
-data of m1 (this node)                    4     5100   4711      25.0 MiB  now  -       nothing that is known
+SOURCE                                    TERM  INDEX  REVISION  SIZE      AGE  TESTED  WOULD LOSE
+data of m1 (this node)                    4     5100   4711      25.0 MiB  now  -       no known writes
 data of m2                                4     5100   4700      25.0 MiB  now  -       revisions 4701 to 4711 (11)
-2026-11-21T07:00:00Z-000000004650-a1b2c3  3     5000   4650      7 B       3h   yes     revisions 4651 to 4711 (61)
-other                                     3     5000   4650      7 B       3h   never   not proposed
-and 4 more snapshots in the store
-other is not proposed: it is of lineage l-9.
+2026-11-21T07:00:00Z-000000004650-a1b2c3  3     5000   4650      7 B       3h   passed  revisions 4651 to 4711 (61)
+other                                     3     5000   4650      7 B       3h   never   not recommended
+and 4 more snapshots in the backup store
+Not recommended: other (it belongs to lineage l-9).
 
-No sign of: m3.
-Members that do not answer may only be cut off from here, and serve: ask "e2d status" there
-first. If they do, this makes a second cluster that takes writes beside theirs.
-What only they have is not known, and is not counted.
-If one of them can come back with its disk, bring it back instead: nothing is lost then.
-Proposed: data of m1 (this node), the most complete source that is known.
+Unreachable: m3.
+Warning: unreachable members may still be serving clients behind a network partition.
+  Run "e2d status" there first. If they are, recovery creates a second writable cluster.
+Writes that reached only m3 will be lost. Their number is unknown.
+If a member can come back with its disk, bring it back instead: then nothing is lost.
+Recommended: data of m1 (this node), the most complete known source.
 `,
     );
   });
@@ -284,7 +285,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
     expect(text).toContain('Will be discarded: no known writes.');
     expect(text).toContain('Will be moved aside: the data on m1 and m2.');
     expect(text).toContain('is deleted after seven days');
-    expect(text).toContain('m2: data there is of the former lineage; it is moved aside');
+    expect(text).toContain('Will join the new cluster, as a learner first: m2.');
     expect(renderIntent(second, view)).toContain('Will be discarded: revisions 4701 to 4711');
     const source = { kind: 'snapshot', snapshot: stored.find('other') } as const;
     expect(renderIntent({ source, revision: 4650, lost: null, unfit: null }, view)).toContain(
@@ -316,17 +317,17 @@ test('the receipt shows what was kept, what was discarded and where that is', ()
     movedAside: ['/data/member.20261121T100000Z.restored'],
   };
   const text = renderReceipt(receipt, '/state/receipts/l1.json');
-  expect(text).toContain('kept            s-1 (revision 800)\n');
-  expect(text).toContain('left behind     revisions 801 to 900 (100)\n');
-  expect(text).toContain('it is in s-9; what was written after');
-  expect(text).toContain('lineage now     l1, cluster c1\n');
+  expect(text).toContain('kept         s-1 (revision 800)\n');
+  expect(text).toContain('discarded    revisions 801 to 900 (100)\n');
+  expect(text).toContain('saved in snapshot s-9; later writes are only in the data that was moved');
+  expect(text).toContain('new lineage  l1, cluster c1\n');
   expect(text).toContain('/data/member.20261121T100000Z.restored');
-  expect(text).toContain('receipt         /state/receipts/l1.json on m1\n');
+  expect(text).toContain('receipt      /state/receipts/l1.json on m1\n');
   const bare = { ...receipt, leftBehind: null, freshSnapshot: null, movedAside: [] };
   expect(renderReceipt({ ...bare, kind: 'approve' }, 'x')).toMatch(
     /later writes, if there were any\n.*no snapshot was taken before the restore/,
   );
   expect(renderReceipt(bare, 'x')).toContain("in the old lineage's newest snapshot");
   const foreign = { ...bare, source: { ...bare.source, lineage: 'l7' } };
-  expect(renderReceipt(foreign, 'x')).toContain('left behind     all of lineage l0\n');
+  expect(renderReceipt(foreign, 'x')).toContain('discarded    all data of lineage l0\n');
 });

@@ -416,7 +416,7 @@ describe('following a restore', () => {
     const following = { ...options(running()), ask, tell, pauseMs: 0, waitMs: 3_600_000 };
     await expect(followRestore({ ...following, nowMs: () => nowMs })).rejects.toMatchObject({
       code: 'E2D_RESTORE_UNFINISHED',
-      message: expect.stringContaining('does not answer'),
+      message: expect.stringContaining('is not responding'),
     });
     expect(told).toHaveLength(1);
     expect(nowMs).toBeLessThan(120_000);

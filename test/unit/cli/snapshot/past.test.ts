@@ -126,7 +126,7 @@ test('diff compares two points in chronological order', async () => {
   expect(await ask('diff', '13', '12')).toEqual(answer);
   expect(await ask('diff', at(16), at(12))).toEqual(answer);
   const { err } = await ask('diff', '15s');
-  expect(err).toContain('takes MOMENT MOMENT, not 1');
+  expect(err).toContain('takes MOMENT MOMENT, but got 1');
 });
 
 test('in a shared store, a cluster is selected by its lineage or by a snapshot', async () => {

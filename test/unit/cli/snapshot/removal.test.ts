@@ -45,7 +45,7 @@ test('a refused prune prints the full command that forces it, also on a narrow t
   onTestFinished(narrowTo(60));
   const refused = await callE2d('snapshot', 'prune', ...flags);
   expect(refused).toMatchObject({ exit: 1 });
-  expect(refused.out).toMatch(new RegExp(`^ID +VERDICT\n${ids.at(-1)}  stays\n`));
+  expect(refused.out).toMatch(new RegExp(`^ID +RESULT\n${ids.at(-1)}  kept\n`));
   const pruned = await callE2d(...printedCommand(refused.out));
   expect(pruned).toMatchObject({ exit: 0, out: expect.stringContaining('5 removed') });
 });
