@@ -59,7 +59,7 @@ test('lists known issues once per version, with the command that fixes them', ()
 
 test.each([
   [
-    'a silent member',
+    'an unreachable member',
     [
       ['3.5.33', 7],
       [null, null],
@@ -69,7 +69,7 @@ test.each([
   ],
   ['an alarm', [['3.5.33', 7]], ['nospace'], /nospace alarm is active/],
   [
-    'a member that differs',
+    'a member with different data',
     [
       ['3.5.33', 7],
       ['3.5.33', 8],

@@ -47,36 +47,36 @@ async function hostOf({
 }
 
 test.each<[string, Case, string]>([
-  ['the private one that the cloud names', { found: ['10.0.0.3', '10.0.0.2'] }, '10.0.0.2'],
+  ['the private one that the cloud lists', { found: ['10.0.0.3', '10.0.0.2'] }, '10.0.0.2'],
   [
     'the public one, where there is no private network',
     { found: ['198.51.100.7'] },
     outside.address,
   ],
-  ['the one that --host names', { flags: { host: '10.0.0.2' } }, '10.0.0.2'],
-  ['the one among the seeds', { flags: { 'bootstrap-addrs': '10.0.0.2' } }, '10.0.0.2'],
+  ['the one set with --host', { flags: { host: '10.0.0.2' } }, '10.0.0.2'],
+  ['the one in the seed list', { flags: { 'bootstrap-addrs': '10.0.0.2' } }, '10.0.0.2'],
   [
-    'the one among those of a static source',
+    'the one in a static discovery list',
     { flags: { 'peer-discovery': 'static:10.0.0.3,10.0.0.2:7980' } },
     '10.0.0.2',
   ],
   [
-    'the one that a name leads to',
+    'the one that a DNS name resolves to',
     { flags: { 'peer-discovery': 'dns:etcd' }, found: ['10.0.0.3', '10.0.0.2'] },
     '10.0.0.2',
   ],
   [
-    'the first of those that a name leads to',
+    'the first one that a DNS name resolves to',
     { flags: { 'peer-discovery': 'dns:etcd' }, found: ['10.0.0.2', '198.51.100.7'] },
     outside.address,
   ],
   [
-    'the first, where other sources are silent',
+    'the first, if discovery does not respond',
     { flags: { 'peer-discovery': 'dns:etcd' } },
     outside.address,
   ],
   [
-    'the first, where other sources find only others',
+    'the first, if discovery finds only other machines',
     { flags: { 'peer-discovery': 'exec:cat addresses' }, found: ['10.0.0.3'] },
     outside.address,
   ],
@@ -86,8 +86,8 @@ test.each<[string, Case, string]>([
 
 test.each<[string, Case]>([
   ['is silent', {}],
-  ['does not name this machine yet', { found: ['10.0.0.3'] }],
-  ['names an address that is not up yet', { addresses: [outside], found: ['10.0.0.2'] }],
+  ['does not list this machine yet', { found: ['10.0.0.3'] }],
+  ['lists an address that is not up yet', { addresses: [outside], found: ['10.0.0.2'] }],
 ])('a new node waits while the cloud %s', async (_, given) => {
   await expect(hostOf(given)).rejects.toMatchObject({
     code: 'E2D_NOT_READY',

@@ -127,7 +127,7 @@ describe('e2d pki gencerts', () => {
   });
 
   test.each([
-    ['no authority', ['--ca-cert', 'nowhere.crt'], 'E2D_PKI_FILE', 'nowhere.crt: ENOENT'],
+    ['no CA', ['--ca-cert', 'nowhere.crt'], 'E2D_PKI_FILE', 'nowhere.crt: ENOENT'],
     ['a bad host', ['--hosts', 'a b'], 'E2D_PKI_NAME', '"a b" is neither an IP address'],
   ])('with %s writes nothing', async (_, flags, code, told) => {
     await init();
@@ -351,17 +351,17 @@ describe('e2d pki status', () => {
   test.each([
     ['expired', () => others.issue('x', ['10.0.0.5'], old).certificate, /expired on 2021-01-01/],
     [
-      'of nobody known',
+      'signed by an unknown CA',
       () => others.issue('x', ['10.0.0.5']).certificate,
       /not signed by any CA in .*ca\.crt/,
     ],
     [
-      'not of its key',
+      'paired with the wrong key',
       () => others.issue('x', ['10.0.0.5']).certificate,
       /does not match the certificate/,
     ],
     [
-      'for another use',
+      'issued for another key usage',
       () => others.issue('x', [], { usages: ['client'] }).certificate,
       /cannot be used by a server/,
     ],

@@ -425,9 +425,9 @@ describe('a resource that does not exist yet is awaited', () => {
   test.each<[string, World]>([
     ['a name', { flags: { host: 'db1' } }],
     ['an address', { flags: { 'ca-key': '/ca.key', ...allTlsFiles }, addresses: [] }],
-    ['the file of a key', { flags: { 'gossip-key-file': '/keys/gossip' } }],
+    ['a key file', { flags: { 'gossip-key-file': '/keys/gossip' } }],
     [
-      'the configuration file, whatever the options are without it',
+      'the config file, even if the other options are invalid without it',
       { flags: { config: '/etc/e2d.yaml', 'required-cluster-size': '3' } },
     ],
   ])('%s', async (_, world) => {

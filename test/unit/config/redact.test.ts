@@ -71,16 +71,26 @@ test.each([
     'invalid value "***" for flag -cors',
   ],
   [
-    'one in a word of its own',
+    'a value in a separate argument',
     ['--x', 'hunter2'],
     '"hunter2" is not a flag',
     '"***" is not a flag',
   ],
   ['one of several', ['--x=open,hunter2'], 'x: hunter2 is unknown', 'x: *** is unknown'],
-  ['one that is quoted', ['--x=hun"ter2'], 'not "hun\\"ter2"', 'not "***"'],
-  ['the longer of two', ['--x=hunter2', '--y=hunter2-too'], 'y: hunter2-too', 'y: ***'],
-  ['numbers stay', ['--x=123456', '--y=10000ms'], 'port 123456, 10000ms', 'port 123456, 10000ms'],
-  ['flags stay', ['--hunter-two', '-y'], 'flag --hunter-two', 'flag --hunter-two'],
+  ['a value with a quote', ['--x=hun"ter2'], 'not "hun\\"ter2"', 'not "***"'],
+  [
+    'the longer of two overlapping values',
+    ['--x=hunter2', '--y=hunter2-too'],
+    'y: hunter2-too',
+    'y: ***',
+  ],
+  [
+    'but not numbers',
+    ['--x=123456', '--y=10000ms'],
+    'port 123456, 10000ms',
+    'port 123456, 10000ms',
+  ],
+  ['but not flag names', ['--hunter-two', '-y'], 'flag --hunter-two', 'flag --hunter-two'],
 ])('redacts the values of extra flags in etcd’s output: %s', (_, extraArgs, said, kept) => {
   expect(withoutValuesOf(extraArgs)(said)).toBe(kept);
 });

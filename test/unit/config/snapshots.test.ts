@@ -112,26 +112,21 @@ describe('with a URL', () => {
 
 describe('keys', () => {
   test.each([
+    ['the CA key only decrypts while encryption is off', { 'ca-key': 'ca.key' }, null, [caKey]],
     [
-      'the CA’s is for reading until encryption is asked for',
-      { 'ca-key': 'ca.key' },
-      null,
-      [caKey],
-    ],
-    [
-      'with encryption it is for writing too',
+      'the CA key also encrypts when encryption is on',
       { 'ca-key': 'ca.key', 'snapshot-encryption': 'true' },
       caKey,
       [caKey],
     ],
     [
-      'one of its own asks for encryption by itself',
+      'a key file turns encryption on',
       { 'snapshot-encryption-key-file': 'own.key' },
       keyFile,
       [keyFile],
     ],
     [
-      'one of its own outranks the CA’s, which still reads',
+      'a key file takes precedence over the CA key, which still decrypts',
       {
         'ca-key': 'ca.key',
         'snapshot-encryption': 'true',

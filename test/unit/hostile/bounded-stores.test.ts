@@ -89,15 +89,15 @@ describe('a catalogue', () => {
   );
 
   test.each([
-    ['a version that nests deep', `{"version":${deep}}`, /has a version that is not a number/],
+    ['a deeply nested version', `{"version":${deep}}`, /has a version that is not a number/],
     [
-      'fields of long names',
+      'long field names',
       `{"version":1,"members":[{"${long}":1}]}`,
       /does not match what e2d writes/,
     ],
     ['a long id', JSON.stringify({ ...record, id: long }), /belongs to snapshot "x{256}…"/],
     [
-      'an id that steers',
+      'control characters in its ID',
       JSON.stringify({ ...record, id: steering }),
       /belongs to snapshot "\?\]0;title/,
     ],
@@ -141,15 +141,19 @@ describe('an S3 service', () => {
   });
 
   test.each([
-    ['goes on and on', page('', next('same')), /the listing never ends/],
+    ['returns pages endlessly', page('', next('same')), /the listing never ends/],
     [
-      'lists what was not asked for',
+      'returns keys with another prefix',
       page(object('q/a', '7')),
       /has keys outside the requested prefix/,
     ],
-    ['tells of no size', page(object('p/a', '-7')), /the response is incomplete/],
-    ['tells of a size beyond all', page(object('p/a', '1e300')), /the response is incomplete/],
-    ['answers at great length', page(' '.repeat(17 * 2 ** 20)), /AnswerTooLong/],
+    ['reports a negative size', page(object('p/a', '-7')), /the response is incomplete/],
+    [
+      'reports an impossibly large size',
+      page(object('p/a', '1e300')),
+      /the response is incomplete/,
+    ],
+    ['sends an oversized response', page(' '.repeat(17 * 2 ** 20)), /AnswerTooLong/],
   ])('that %s causes the listing to fail', async (_, body, sentence) => {
     const before = service.asked;
     await expect(list(body)).rejects.toThrow(sentence);

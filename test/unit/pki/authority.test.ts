@@ -199,11 +199,15 @@ describe('a CA is opened', () => {
 
   test.each([
     ['of another certificate', { key: pem('other') }, /does not match the CA certificate/],
-    ['of another kind', { key: pem('ed25519') }, /type ed25519/],
+    ['of an unsupported type', { key: pem('ed25519') }, /type ed25519/],
     ['that is weak', { key: pem('weak') }, /RSA key of 1024 bits; at least 2048 are required/],
-    ['that is none', { key: 'no key' }, /Cannot read the private key/],
+    ['that is not a key', { key: 'no key' }, /Cannot read the private key/],
     ['without a certificate', { certificate: '' }, /contains no PEM certificate/],
-    ['among far too many', { certificate: toPem('CERTIFICATE', Buffer.alloc(9)).repeat(65) }, /65/],
+    [
+      'with too many certificates',
+      { certificate: toPem('CERTIFICATE', Buffer.alloc(9)).repeat(65) },
+      /65/,
+    ],
     [
       'with a damaged certificate',
       { certificate: toPem('CERTIFICATE', Buffer.from('3003020101', 'hex')) },

@@ -36,25 +36,22 @@ describe('finds no flaw', () => {
 
   test.each<[string, Examination]>([
     ['with a plain pair', base],
+    ['without a key or CAs to check against', { ...base, key: undefined, authorities: undefined }],
+    ['with a bundle of two CAs', files(good, other.certificate + root.certificate)],
+    ['with a DNS name', { ...base, hosts: ['db1.example', 'DB1.example', 'x.db.example'] }],
     [
-      'without a key or authorities to look at',
-      { ...base, key: undefined, authorities: undefined },
-    ],
-    ['with a bundle of two authorities', files(good, other.certificate + root.certificate)],
-    ['with a name of DNS', { ...base, hosts: ['db1.example', 'DB1.example', 'x.db.example'] }],
-    [
-      'without any extended usage',
+      'without an extended key usage',
       files(root.issue('x', ['10.0.0.1'], { ...life, usages: null }), root.certificate),
     ],
     [
-      'where it becomes valid within the difference of two clocks',
+      'if it becomes valid within the allowed clock skew',
       files(root.issue('x', ['10.0.0.1'], { ...life, from: minute(4) }), root.certificate),
     ],
     [
-      'with an authority between, in the file',
+      'with an intermediate CA in the file',
       files({ ...below, certificate: below.certificate + chained.certificate }, root.certificate),
     ],
-    ['with the authority between trusted itself', files(below, chained.certificate)],
+    ['with a trusted intermediate CA', files(below, chained.certificate)],
   ])('%s', (_, request) => {
     expect(told(request)).toEqual([]);
   });

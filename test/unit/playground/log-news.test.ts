@@ -47,14 +47,14 @@ describe('a log line becomes a message', () => {
 
   test.each([
     ['bookkeeping', JSON.stringify({ effect: 'writeIdentity', rule: 'S8', reason: 'r', msg: 'm' })],
-    ['a change of state', JSON.stringify({ level: 'info', from: 'a', to: 'b', msg: 'm' })],
+    ['a state change', JSON.stringify({ level: 'info', from: 'a', to: 'b', msg: 'm' })],
     ['a warning about the configuration', JSON.stringify({ level: 'warn', msg: 'm' })],
     [
-      'what it sees itself',
+      'an event that the playground observes itself',
       JSON.stringify({ level: 'error', news: 'quorum.lost', msg: 'n1 has lost quorum.' }),
     ],
-    ['what is no JSON', 'Error: no'],
-    ['what is no line of a log', '[1]'],
+    ['a line that is not JSON', 'Error: no'],
+    ['JSON that is not a log entry', '[1]'],
   ])('but not for %s', (_, line) => {
     expect(fromLog(line)).toBeNull();
   });

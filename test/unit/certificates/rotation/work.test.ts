@@ -63,21 +63,36 @@ describe('the next rotation step', () => {
   const { certificate } = leaf;
 
   test.each([
-    ['a node that told nothing', 'trust-both', null, 'unheard'],
-    ['files of the old one', 'trust-both', { trusted: [o], certificate }, 'files'],
-    ['an etcd of before', 'trust-both', { trusted: [o, n], etcd: [o], certificate }, 'etcd'],
-    ['an unknown etcd', 'trust-both', { trusted: [o, n], etcd: null, certificate }, 'etcd'],
-    ['a file that is not read', 'trust-both', { trusted: [], etcd: [o, n], certificate }, 'files'],
-    ['an unread certificate', 'reissue', { trusted: [o, n], certificate: '' }, 'certificates'],
-    ['a report nobody can read', 'reissue', { trusted: [o, n], certificate: bad() }, 'unheard'],
+    ['a node that has not reported', 'trust-both', null, 'unheard'],
+    ['files that trust only the old CA', 'trust-both', { trusted: [o], certificate }, 'files'],
     [
-      'the old one in files',
+      'an etcd that trusts only the old CA',
+      'trust-both',
+      { trusted: [o, n], etcd: [o], certificate },
+      'etcd',
+    ],
+    [
+      'an etcd whose trusted CAs are unknown',
+      'trust-both',
+      { trusted: [o, n], etcd: null, certificate },
+      'etcd',
+    ],
+    ['an unreadable CA file', 'trust-both', { trusted: [], etcd: [o, n], certificate }, 'files'],
+    [
+      'a certificate that was not read',
+      'reissue',
+      { trusted: [o, n], certificate: '' },
+      'certificates',
+    ],
+    ['an unreadable report', 'reissue', { trusted: [o, n], certificate: bad() }, 'unheard'],
+    [
+      'files that still trust the old CA',
       'drop-old',
       { trusted: [o, n], certificate: anew.certificate },
       'files',
     ],
     [
-      'the old one in etcd',
+      'an etcd that still trusts the old CA',
       'drop-old',
       { trusted: [n], etcd: [o, n], certificate: anew.certificate },
       'etcd',

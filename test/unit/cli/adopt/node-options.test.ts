@@ -100,27 +100,22 @@ describe('the options for adopting a member', () => {
   });
 
   test.each<[string, Record<string, string>, typeof three, RegExp]>([
-    ['a log elsewhere', { 'wal-dir': '/wal' }, three, /write-ahead log is in \/wal/],
+    ['a separate WAL directory', { 'wal-dir': '/wal' }, three, /write-ahead log is in \/wal/],
+    ['auto-TLS certificates', { 'auto-tls': 'true' }, three, /uses self-signed certificates/],
     [
-      'certificates of its own making',
-      { 'auto-tls': 'true' },
-      three,
-      /uses self-signed certificates/,
-    ],
-    [
-      'TLS for clients alone',
+      'TLS for clients only',
       { 'cert-file': 'a.crt' },
       three,
       /TLS for clients but plain HTTP for (mem|peer)/,
     ],
     [
-      'a member that only its own machine finds',
+      'a member with a loopback peer URL',
       {},
       [...three.slice(0, 2), listed('c', 'localhost')],
       /member c, https:\/\/localhost:2380, is unreachable from other machines/,
     ],
     [
-      'two members of one name',
+      'two members with the same name',
       {},
       [...three.slice(0, 2), listed('a', '10.0.0.6')],
       /members at https:\/\/10\.0\.0\.4:2380 and https:\/\/10\.0\.0\.6:2380 have the same name, "a"/,

@@ -17,23 +17,17 @@ const since = (lineage: string | null) => ({ clusterId: 'c2', lineage });
 
 describe('S15: the latest lineage', () => {
   test.each([
-    ['is that of the data where nothing came later', null, [first], 'l-1', null],
+    ['is that of the local data if no later one exists', null, [first], 'l-1', null],
+    ['is the one that an operator restored', null, [first, ordered], 'l-2', /later continued as/],
     [
-      'is the one that an operator put in its place',
-      null,
-      [first, ordered],
-      'l-2',
-      /later continued as/,
-    ],
-    [
-      'is not guessed where one took up its end',
+      'is not guessed if another one continues from it',
       null,
       [first, later],
       null,
       /Cannot tell which of the lineages .* is the latest/,
     ],
     [
-      'is that of the cluster the machine was in since',
+      'is that of the cluster that the machine joined later',
       since(null),
       [first, later],
       'l-2',
@@ -41,7 +35,7 @@ describe('S15: the latest lineage', () => {
     ],
     ['is that of nodes with later data', since('l-2'), [], 'l-2', /later continued as lineage l-2/],
     [
-      'is not known where nothing of it is left',
+      'is unknown if none of its data is left',
       since(null),
       [first],
       null,

@@ -95,12 +95,12 @@ describe('the rollback preview', () => {
 
   test.each([
     [
-      'etcd does not say how far it is',
+      'etcd does not report its revision',
       null,
       'ALL writes after this snapshot. Their number is unknown',
     ],
     [
-      'it was rolled back since',
+      'the cluster was rolled back after the snapshot',
       { ...now, revision: 4000 },
       'ALL writes since the cluster was rolled back',
     ],

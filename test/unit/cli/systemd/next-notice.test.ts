@@ -48,26 +48,26 @@ describe('systemd is sent', () => {
   const at = (nowMs: number) => ({ nowMs, everyMs: 60_000 });
 
   test.each<readonly [string, Partial<Told>, Partial<Standing>, number, readonly string[]]>([
-    ['nothing while nothing changes', {}, {}, 69_000, []],
-    ['that e2d lives, in time', {}, {}, 70_000, ['STATUS=well', 'WATCHDOG=1']],
+    ['nothing while the status is unchanged', {}, {}, 69_000, []],
+    ['a watchdog ping when it is due', {}, {}, 70_000, ['STATUS=well', 'WATCHDOG=1']],
     [
-      'at once that etcd serves',
+      'readiness as soon as etcd serves',
       { isReady: false },
       {},
       10_001,
       ['READY=1', 'STATUS=well', 'WATCHDOG=1'],
     ],
-    ['no second time that it does', {}, { serves: false }, 12_000, []],
+    ['readiness only once', {}, { serves: false }, 12_000, []],
     ['news', {}, { words: 'ill' }, 11_000, ['STATUS=ill', 'WATCHDOG=1']],
-    ['news that change all the time once a second', {}, { words: 'ill' }, 10_900, []],
+    ['a changing status at most once a second', {}, { words: 'ill' }, 10_900, []],
     [
-      'no new age by itself',
+      'nothing if only an age has changed',
       { words: 'n3 unreachable for 4m' },
       { words: 'n3 unreachable for 1h5m' },
       20_000,
       [],
     ],
-    ['no sign of life of a node that is deaf', {}, { isDeaf: true }, 70_000, ['STATUS=well']],
+    ['no watchdog ping for an unresponsive node', {}, { isDeaf: true }, 70_000, ['STATUS=well']],
   ])('%s', (_, before, change, nowMs, notice) => {
     expect(nextNotice({ ...told, ...before }, { ...now, ...change }, at(nowMs))).toEqual(notice);
   });
