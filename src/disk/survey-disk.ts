@@ -62,7 +62,7 @@ export function diskSurvey(
       const rememberedIn = (await markPathOf(place)) ?? '';
       const backup = store?.newest && { storeUrl: store.url, rememberedIn };
       const known = { ...data, ...(backup ? { backup } : {}) };
-      if (reach === null) return beganElsewhere({ ...survey, data: known });
+      if (reach === null) return beganElsewhere({ ...survey, data: known }, place, urls);
       const { without: _, lineage: __, ...member } = reach;
       return { ...survey, data: { ...known, lost: { ...member, rememberedIn } } };
     }
@@ -84,45 +84,6 @@ export function diskSurvey(
     return { ...survey, data: isOlder ? known : another };
   }
 
-  /** S1: reports an empty data dir as `unknown` while the node's data is still in another one. */
-  async function beganElsewhere(survey: HostSurvey): Promise<HostSurvey> {
-    const peerUrl = urls.peerAdvertise;
-    const before = isLoopbackPeerUrl(peerUrl) ? null : await dataDirBefore(place, peerUrl);
-    if (before === null) return survey;
-    const isSame = before.peerUrl === peerUrl;
-    return unseen({
-      kind: 'unknown',
-      problem:
-        `${dataDir} is empty, but the data of the etcd at ${before.peerUrl} is still in ` +
-        `${before.dataDir}`,
-      remedy:
-        'start ' +
-        'e2d ' +
-        'with ' +
-        '--data-dir ' +
-        `${before.dataDir}${isSame ? '' : '. If that data belongs to another node on this machine, start that node first'}. ` +
-        'To ' +
-        'discard ' +
-        'that ' +
-        'data ' +
-        'and ' +
-        'its ' +
-        'cluster, ' +
-        'run ' +
-        `"e2d reset --data-dir ${shellWord(before.dataDir)}". ` +
-        'To ' +
-        'stay ' +
-        'in ' +
-        'the ' +
-        'cluster ' +
-        'without ' +
-        'that ' +
-        'data, ' +
-        'delete ' +
-        `${before.rememberedIn}`,
-    });
-  }
-
   return async () => {
     try {
       const missing = await findMissingDisk(dataDir, place);
@@ -138,6 +99,30 @@ export function diskSurvey(
       return unseen({ kind: 'unknown', problem: textOf(error) });
     }
   };
+}
+
+/** S1: reports an empty data dir as `unknown` while the node's data is still in another one. */
+async function beganElsewhere(
+  survey: HostSurvey,
+  place: MarkPlace,
+  { peerAdvertise: peerUrl }: NodeConfig['urls'],
+): Promise<HostSurvey> {
+  const before = isLoopbackPeerUrl(peerUrl) ? null : await dataDirBefore(place, peerUrl);
+  if (before === null) return survey;
+  const ifOfAnother =
+    before.peerUrl === peerUrl
+      ? ''
+      : '. If that data belongs to another node on this machine, start that node first';
+  return unseen({
+    kind: 'unknown',
+    problem:
+      `${place.dataDir} is empty, but the data of the etcd at ${before.peerUrl} is still in ` +
+      `${before.dataDir}`,
+    remedy:
+      `start e2d with --data-dir ${before.dataDir}${ifOfAnother}. To discard that data and its ` +
+      `cluster, run "e2d reset --data-dir ${shellWord(before.dataDir)}". To stay in the ` +
+      `cluster without that data, delete ${before.rememberedIn}`,
+  });
 }
 
 /**

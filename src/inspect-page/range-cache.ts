@@ -1,5 +1,5 @@
 import type { StatusReport } from '../../machines/status-report.ts';
-import { anySignal } from '../clock/deadline.ts';
+import { deadline } from '../clock/deadline.ts';
 import { textWithRemedy } from '../errors/e2d-error.ts';
 import type { BackupRanges, RestorableRange } from './protocol.ts';
 
@@ -37,7 +37,7 @@ export class RangeCache {
     this.#isReading = true;
     this.#lineage = lineage;
     try {
-      const signal = anySignal([this.#signal, AbortSignal.timeout(deadlineMs)]);
+      const signal = deadline(deadlineMs, this.#signal);
       this.#ranges = { kind: 'read', ranges: await this.#read(signal), readAtMs: nowMs };
       this.#dueMs = nowMs + refreshMs;
     } catch (error) {

@@ -72,7 +72,7 @@ describe('the systemd units', () => {
 
   test('for one cluster and for several differ only in the cluster name', () => {
     const named = text
-      .replace('an etcd cluster', 'the etcd cluster %i')
+      .replace('cluster manager', 'cluster manager for %i')
       .replace('StateDirectory=e2d ', 'StateDirectory=e2d/%i ')
       .replace('--config /etc/e2d.yaml', '--cluster-name %i');
     expect(readProjectFile('docs/deploy/e2d@.service')).toBe(named);

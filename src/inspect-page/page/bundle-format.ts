@@ -1,5 +1,5 @@
-// Reads an incident bundle (docs/development/event-log.md). `e2d replay` uses this file too, so it must
-// depend on neither the DOM nor Node.js.
+// Reads an incident bundle (docs/development/event-log.md). `e2d replay` uses this file too, so it
+// must depend on neither the DOM nor Node.js.
 
 export const bundleFormat = 'e2d-bundle';
 export const bundleVersion = 1;

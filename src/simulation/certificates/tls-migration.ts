@@ -28,8 +28,8 @@ function stepBefore(step: TlsStep): TlsStep {
 }
 
 /**
- * An operator migrates the cluster from plain HTTP to TLS, following docs/security/tls-migration.md. The node that is
- * furthest behind goes next, and only while every member is healthy.
+ * An operator migrates the cluster from plain HTTP to TLS (docs/security/tls-migration.md). The
+ * node that is furthest behind goes next, and only while every member is healthy.
  */
 export const tlsMigration: Inject = (world) => {
   if (world.machines.some(({ tlsStep }) => tlsStep !== 'plain')) return null;
