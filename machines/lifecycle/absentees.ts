@@ -35,16 +35,16 @@ interface Seen {
 export function runningAmong(
   voters: readonly Member[],
   ownId: MemberId,
-  mates: readonly Peer[],
+  clusterPeers: readonly Peer[],
 ): readonly string[] {
   const running = voters.filter(
-    (voter) => voter.id === ownId || mates.some((mate) => isPeerOfVoter(mate, voter)),
+    (voter) => voter.id === ownId || clusterPeers.some((peer) => isPeerOfVoter(peer, voter)),
   );
   return running.flatMap(({ peerUrls }) => peerUrls);
 }
 
-function isPeerOfVoter(mate: Peer, voter: Member): boolean {
-  return isNodeOfMember(mate, voter) || (voter.name !== '' && mate.name === voter.name);
+function isPeerOfVoter(peer: Peer, voter: Member): boolean {
+  return isNodeOfMember(peer, voter) || (voter.name !== '' && peer.name === voter.name);
 }
 
 /**

@@ -5,7 +5,7 @@ import type { Ancestor, LineageParent } from '../lineage-facts.ts';
 /** The number of ancestors in a cluster record. No machine misses that many restores. */
 const remembered = 8;
 /** The number of ancestors in gossip, where space is tighter. */
-const told = 4;
+const gossiped = 4;
 
 type Restored = Pick<ClusterRecord, 'parent' | 'ancestors'>;
 
@@ -77,7 +77,7 @@ export function descentOf(known: Restored & Pick<Identity, 'lineage' | 'parentLi
     ...(parentLineage ? { parentLineage } : {}),
     ...(earlier.length === 0
       ? {}
-      : { kin: earlier.slice(0, told).map((one) => ancestorMark(one.lineage)) }),
+      : { kin: earlier.slice(0, gossiped).map((one) => ancestorMark(one.lineage)) }),
     ...(ancestorsOf(known).some((one) => one.isGivenUp) ? { isHeir: true } : {}),
   };
 }

@@ -99,15 +99,15 @@ export function waitForOwnCluster(
   if (lost === undefined || lost.clusterId === clusterId || identity.clusterId !== null)
     return null;
   const answering = { clusterId, ...descentOf(record ?? { lineage: null }) };
-  const mates = peers
+  const clusterPeers = peers
     .filter((peer) => peer.clusterId === lost.clusterId)
     // The peer's plan, such as a rebuild, is ignored.
     .filter((peer) => isStranger({ ...peer, plan: null }, answering));
-  const holders = mates.filter(
+  const holders = clusterPeers.filter(
     (peer) => peer.data === 'readable' && !peer.wasRemoved && !peer.mayBeCopy,
   );
   // If that cluster has quorum, it was probed too and has no place for this node.
-  if (holders.length === 0 || mates.some(runsWithQuorum)) return null;
+  if (holders.length === 0 || clusterPeers.some(runsWithQuorum)) return null;
   const names = namesOf(holders);
   return {
     kind: 'wait',

@@ -60,7 +60,7 @@ export function silentSince(missing: string, shutdownNumber: number): string {
 
 interface Missing {
   /** A clause that says that all required nodes are present and have no data. */
-  readonly everyone: string;
+  readonly situation: string;
   /** The names and addresses of the old members. */
   readonly missing: string;
   readonly cited: CitedFacts;
@@ -69,7 +69,7 @@ interface Missing {
 /** S29: new machines restore once the members of a cleanly stopped cluster have stayed silent. */
 export function restoreAfterShutdown(
   facts: LifecycleFacts,
-  { everyone, missing, cited }: Missing,
+  { situation, missing, cited }: Missing,
 ): Decision | null {
   const shutdown = usableShutdown(facts);
   if (shutdown === null) return null;
@@ -79,7 +79,7 @@ export function restoreAfterShutdown(
     path: 'restore-from-snapshot',
     rule: 'S29',
     reason:
-      `${everyone}. The cluster shut down cleanly at revision ${shutdown.revision}, and no old ` +
+      `${situation}. The cluster shut down cleanly at revision ${shutdown.revision}, and no old ` +
       'member has answered for --health-check-timeout',
     facts: cited,
   };
@@ -88,7 +88,7 @@ export function restoreAfterShutdown(
 /** S2: explains why new machines do not restore yet while old members are missing. */
 export function waitForMissing(
   facts: LifecycleFacts,
-  { everyone, missing, cited }: Missing,
+  { situation, missing, cited }: Missing,
 ): Decision {
   const shutdown = usableShutdown(facts);
   if (shutdown !== null) {
@@ -96,7 +96,7 @@ export function waitForMissing(
       kind: 'wait',
       rule: 'S29',
       reason:
-        `${everyone}. The cluster shut down cleanly at revision ${shutdown.revision}. It is ` +
+        `${situation}. The cluster shut down cleanly at revision ${shutdown.revision}. It is ` +
         `restored automatically once its old members (${missing}) have not answered for ` +
         '--health-check-timeout',
       facts: { ...cited, shutdown: shutdown.number },
@@ -110,7 +110,7 @@ export function waitForMissing(
     kind: 'ask',
     rule: 'S2',
     reason:
-      `${everyone}, but missing members of the backed-up cluster may still have data: ` +
+      `${situation}, but missing members of the backed-up cluster may still have data: ` +
       `${missing}${claimed}`,
     ...advise(
       takeAction('start-members', 'Start the missing machines.'),

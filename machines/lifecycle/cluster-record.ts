@@ -13,8 +13,10 @@ export function isForeignRecord(
   peers: readonly Peer[],
 ): boolean {
   if (own.lineage === null) return false;
-  const mates = peers.filter(({ clusterId }) => clusterId !== null && clusterId === own.clusterId);
-  const known = [own, ...mates].map((member) => member.lineage);
+  const clusterPeers = peers.filter(
+    ({ clusterId }) => clusterId !== null && clusterId === own.clusterId,
+  );
+  const known = [own, ...clusterPeers].map((member) => member.lineage);
   const rememberedBy = (one: string) => known.filter((other) => other === one).length;
   return rememberedBy(own.lineage) > rememberedBy(lineage);
 }

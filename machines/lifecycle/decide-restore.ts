@@ -99,25 +99,25 @@ export function isRebuiltFrom(own: Remembered, { clusterId, record }: Heard): bo
 }
 
 /** Decides what to do when all disks are lost and the backup store holds a snapshot (S4). */
-export function decideRestore(facts: LifecycleFacts, everyone: string): Decision {
+export function decideRestore(facts: LifecycleFacts, situation: string): Decision {
   return (
-    askAboutStores(facts, everyone) ??
-    askAboutSharing(facts, everyone) ??
-    askAboutContents(facts, everyone) ??
-    askAboutNewest(facts, everyone) ??
-    decideSnapshot(facts, everyone)
+    askAboutStores(facts, situation) ??
+    askAboutSharing(facts, situation) ??
+    askAboutContents(facts, situation) ??
+    askAboutNewest(facts, situation) ??
+    decideSnapshot(facts, situation)
   );
 }
 
 /** S4: one of the backup stores may be an old location, while another has the newest snapshot. */
-function askAboutStores(facts: LifecycleFacts, everyone: string): Decision | null {
+function askAboutStores(facts: LifecycleFacts, situation: string): Decision | null {
   const others = peersWithOtherStore(facts);
   if (isRestoreRequested(facts) || others.length === 0) return null;
   return {
     kind: 'ask',
     rule: 'S4',
     reason:
-      `${everyone}, but they use different backup stores: ${facts.storeUrl} on this node, ` +
+      `${situation}, but they use different backup stores: ${facts.storeUrl} on this node, ` +
       `${others.map(({ name, storeUrl }) => `${storeUrl} on ${name}`).join(', ')}`,
     ...advise(
       takeAction(
@@ -130,7 +130,7 @@ function askAboutStores(facts: LifecycleFacts, everyone: string): Decision | nul
 }
 
 /** S4: a local directory with the same path on each machine is not a shared backup store. */
-function askAboutSharing(facts: LifecycleFacts, everyone: string): Decision | null {
+function askAboutSharing(facts: LifecycleFacts, situation: string): Decision | null {
   const others = foundingPeers(facts).filter(({ storeIsEmpty }) => storeIsEmpty);
   if (isRestoreRequested(facts) || others.length === 0) return null;
   const names = namesOf(others);
@@ -138,7 +138,7 @@ function askAboutSharing(facts: LifecycleFacts, everyone: string): Decision | nu
     kind: 'ask',
     rule: 'S4',
     reason:
-      `${everyone}, but the backup store ${facts.storeUrl} is not shared. It has snapshots on ` +
+      `${situation}, but the backup store ${facts.storeUrl} is not shared. It has snapshots on ` +
       `this node and is empty on ${names}`,
     ...advise(
       takeAction(
@@ -154,14 +154,14 @@ function askAboutSharing(facts: LifecycleFacts, everyone: string): Decision | nu
  * S4: directories with the same path but different snapshots are separate backup stores, and only
  * one may have the newest snapshot. No node restores until all have reported what they see.
  */
-function askAboutContents(facts: LifecycleFacts, everyone: string): Decision | null {
+function askAboutContents(facts: LifecycleFacts, situation: string): Decision | null {
   const { storeContent, storeUrl } = facts;
   if (isRestoreRequested(facts) || storeContent === null) return null;
   const others = foundingPeers(facts).filter((peer) => peer.storeUrl === storeUrl);
   const cited = cite(facts, { present: presentNodes(facts) });
   const unread = others.filter((peer) => peer.storeContent === undefined);
   if (unread.length > 0) {
-    const reason = `${everyone}. Waiting for ${namesOf(unread)} to read the backup store`;
+    const reason = `${situation}. Waiting for ${namesOf(unread)} to read the backup store`;
     return { kind: 'wait', rule: 'S1', reason, facts: cited };
   }
   const differing = others.filter((peer) => peer.storeContent !== storeContent);
@@ -169,12 +169,12 @@ function askAboutContents(facts: LifecycleFacts, everyone: string): Decision | n
   const host = differing.find((peer) => invites(peer, facts));
   if (host !== undefined) {
     const reason =
-      `${everyone}. The backup store has changed since ${host.name} proposed a restore. ` +
+      `${situation}. The backup store has changed since ${host.name} proposed a restore. ` +
       'Waiting for that node to read it again';
     return { kind: 'wait', rule: 'S1', reason, facts: cited };
   }
   const found =
-    `${everyone}, but this node and ${namesOf(differing)} see different snapshots in ` +
+    `${situation}, but this node and ${namesOf(differing)} see different snapshots in ` +
     `${storeUrl}`;
   if (!facts.storesDiffer) {
     const reason = `${found}. Checking again, in case an upload is in progress`;
@@ -198,7 +198,7 @@ function askAboutContents(facts: LifecycleFacts, everyone: string): Decision | n
  * S1: an incomplete or outdated copy of the backup store looks complete to a node that never saw
  * newer snapshots in it. Therefore any node can block the restore.
  */
-function askAboutNewest(facts: LifecycleFacts, everyone: string): Decision | null {
+function askAboutNewest(facts: LifecycleFacts, situation: string): Decision | null {
   if (isRestoreRequested(facts)) return null;
   const doubters = foundingPeers(facts).filter(({ storeIsInDoubt }) => storeIsInDoubt);
   if (facts.store !== 'inDoubt' && doubters.length === 0) return null;
@@ -209,7 +209,7 @@ function askAboutNewest(facts: LifecycleFacts, everyone: string): Decision | nul
   return {
     kind: 'ask',
     rule: 'S1',
-    reason: `${everyone}, but ${doubt}`,
+    reason: `${situation}, but ${doubt}`,
     ...advise(
       takeAction(
         'repair-backup-store',
@@ -225,7 +225,7 @@ function askAboutNewest(facts: LifecycleFacts, everyone: string): Decision | nul
   };
 }
 
-function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
+function decideSnapshot(facts: LifecycleFacts, situation: string): Decision {
   const { store, order, restorePolicy } = facts;
   const cited = cite(facts, { present: presentNodes(facts) });
   const host = facts.peers.find((peer) => invites(peer, facts));
@@ -233,10 +233,10 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
     order?.kind === 'approve'
       ? 'an operator approved the restore'
       : `${host?.name} proposes the restore`;
-  const isTold = order?.kind === 'approve' || host !== undefined;
+  const isRequested = order?.kind === 'approve' || host !== undefined;
   // The node that proposes a restore has checked the snapshot's voters, but may not know of others.
   const named = (facts.origin?.voters ?? []).map(({ id }) => id);
-  const isInQuestion = ({ id }: Voter) => !isTold || !named.includes(id);
+  const isInQuestion = ({ id }: Voter) => !isRequested || !named.includes(id);
   const elsewhere = isRestoreRequested(facts) ? [] : votersElsewhere(facts).filter(isInQuestion);
   // The address and machine are included because another node may have the name by now.
   const missing = elsewhere
@@ -247,18 +247,18 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
   if (missing !== '' && missing !== facts.membersPresumedLost) {
     const missed = { ...cited, membersMissed: missing, ...machinesOf(elsewhere) };
     return (
-      restoreAfterShutdown(facts, { everyone, missing, cited }) ??
-      waitForMissing(facts, { everyone, missing, cited: missed })
+      restoreAfterShutdown(facts, { situation, missing, cited }) ??
+      waitForMissing(facts, { situation, missing, cited: missed })
     );
   }
-  if (isTold || (store === 'snapshot' && restorePolicy === 'auto')) {
+  if (isRequested || (store === 'snapshot' && restorePolicy === 'auto')) {
     return {
       kind: 'act',
       path: 'restore-from-snapshot',
       rule: 'S4',
       reason:
-        `${everyone}. The backup store has a ` +
-        `snapshot${isTold ? `, and ${request}` : ' of the cluster'}`,
+        `${situation}. The backup store has a ` +
+        `snapshot${isRequested ? `, and ${request}` : ' of the cluster'}`,
       facts: cited,
     };
   }
@@ -267,7 +267,7 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
       kind: 'ask',
       rule: 'S6',
       reason:
-        `${everyone}. The backup store has snapshots of several lineages, and e2d cannot tell ` +
+        `${situation}. The backup store has snapshots of several lineages, and e2d cannot tell ` +
         'which to restore',
       ...advise(
         takeAction(
@@ -281,7 +281,7 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
   return {
     kind: 'ask',
     rule: 'S4',
-    reason: `${everyone}. The backup store has a snapshot, but the restore policy is manual`,
+    reason: `${situation}. The backup store has a snapshot, but the restore policy is manual`,
     ...advise(
       runCommand(['restore', 'latest']),
       takeAction(

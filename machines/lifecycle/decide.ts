@@ -368,41 +368,41 @@ function waitForNodes(facts: LifecycleFacts): Decision | null {
 function decideNewCluster(facts: LifecycleFacts): Decision {
   const { requiredSize } = facts.identity;
   const cited = cite(facts, { present: presentNodes(facts) });
-  const everyone =
+  const situation =
     requiredSize === 1
       ? 'this single node has no data'
       : `all ${requiredSize} nodes are present and none has data`;
-  const unfound = isRestoreRequested(facts) ? null : waitForDiscovery(facts, everyone);
+  const unfound = isRestoreRequested(facts) ? null : waitForDiscovery(facts, situation);
   if (unfound !== null) return unfound;
-  const unheard = isRestoreRequested(facts) ? null : askAboutEtcdWithoutGossip(facts, everyone);
+  const unheard = isRestoreRequested(facts) ? null : askAboutEtcdWithoutGossip(facts, situation);
   if (unheard !== null) return unheard;
   switch (facts.store) {
     case 'none':
     case 'empty':
       return (
-        askAboutKnownCluster(facts, everyone) ??
-        askForForgottenStore(facts, everyone) ??
-        askForOtherMembers(facts, everyone) ?? {
+        askAboutKnownCluster(facts, situation) ??
+        askForForgottenStore(facts, situation) ??
+        askForOtherMembers(facts, situation) ?? {
           kind: 'act',
           path: 'bootstrap-new',
           rule: 'S7',
-          reason: `${everyone}. Creating a new cluster`,
+          reason: `${situation}. Creating a new cluster`,
           facts: cited,
         }
       );
     case 'snapshot':
     case 'inDoubt':
     case 'ambiguous':
-      return decideRestore(facts, everyone);
+      return decideRestore(facts, situation);
     case 'unread':
       return {
         kind: 'wait',
         rule: 'S1',
-        reason: `${everyone}. Waiting to read the backup store`,
+        reason: `${situation}. Waiting to read the backup store`,
         facts: cited,
       };
     case 'unreadable':
-      if (isRestoreRequested(facts)) return decideRestore(facts, everyone);
+      if (isRestoreRequested(facts)) return decideRestore(facts, situation);
       return {
         kind: 'wait',
         rule: 'S1',

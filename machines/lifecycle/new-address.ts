@@ -83,9 +83,9 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
  * not move. If all have moved, `e2d recover` needs them to be running.
  */
 function isMajorityWithoutQuorum({ peers, identity }: LifecycleFacts): boolean {
-  const mates = peers.filter(
+  const clusterPeers = peers.filter(
     ({ liveness, clusterId }) => liveness === 'alive' && clusterId === identity.clusterId,
   );
-  const isServed = mates.some(({ status }) => status === 'running');
-  return !isServed && 1 + mates.length >= quorumOf(identity.requiredSize);
+  const isServed = clusterPeers.some(({ status }) => status === 'running');
+  return !isServed && 1 + clusterPeers.length >= quorumOf(identity.requiredSize);
 }

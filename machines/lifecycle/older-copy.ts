@@ -186,18 +186,18 @@ export function describeOlderCopy(data: OwnData): string | null {
  */
 function knownLogs({ data, identity, peers }: LifecycleFacts) {
   const own = data.kind === 'readable' ? logOf(data) : undefined;
-  const mates = peers.filter(
+  const clusterPeers = peers.filter(
     ({ liveness, clusterId, wasRemoved }) =>
       liveness === 'alive' && clusterId === identity.clusterId && !wasRemoved,
   );
   const logs = [
     ...(own === undefined ? [] : [{ nodeId: identity.nodeId, ...own }]),
-    ...mates.flatMap(({ nodeId, log }) => (log === undefined ? [] : [{ nodeId, ...log }])),
+    ...clusterPeers.flatMap(({ nodeId, log }) => (log === undefined ? [] : [{ nodeId, ...log }])),
   ].sort((a, b) => byMostCompleteLog(a, b) || (a.nodeId < b.nodeId ? -1 : 1));
   const isOurs = ({ lostMember }: Peer) =>
     data.kind === 'readable' && data.members?.some(({ id }) => id === lostMember) === true;
   const empty = peers.filter(({ liveness, data }) => liveness === 'alive' && data === 'none');
-  const emptied = mates.filter((peer) => peer.data === 'lost' || peer.data === 'unreadable');
+  const emptied = clusterPeers.filter((peer) => peer.data === 'lost' || peer.data === 'unreadable');
   const lost = emptied.length + empty.filter(isOurs).length;
   return { logs, lost, newcomers: empty.filter((peer) => !peer.wasMember) };
 }

@@ -43,18 +43,18 @@ export function waitForOwnPeers(facts: LifecycleFacts, { clusterId }: Answering)
   const own = lostMemberOf(data)?.clusterId ?? identity.clusterId;
   if (own === null || own === clusterId) return null;
   // Peers that have also discarded their data still announce `withstands`. See the runbook.
-  const mates = peers
+  const clusterPeers = peers
     .filter(({ clusterId, liveness }) => clusterId === own && liveness === 'alive')
     .filter(({ data, withstands }) => withstands === true && data !== 'lost' && data !== 'none');
-  if (mates.length === 0) return null;
+  if (clusterPeers.length === 0) return null;
   return {
     kind: 'wait',
     rule: 'S15',
     reason:
       `cluster ${clusterId} is reachable, but this node belonged to cluster ${own}, where ` +
-      `${namesOf(mates)} had quorum at the same time. Waiting for an operator to choose one of ` +
-      'the two clusters',
-    facts: cite(facts, { mates: namesOf(mates) }),
+      `${namesOf(clusterPeers)} had quorum at the same time. Waiting for an operator to ` +
+      'choose one of the two clusters',
+    facts: cite(facts, { mates: namesOf(clusterPeers) }),
   };
 }
 
@@ -128,17 +128,18 @@ export function waitForSuccessor(facts: LifecycleFacts): Decision | null {
     answer.kind === 'answers' ? null : (successorIn(facts, answer) ?? identity.supersededBy);
   const successor = facts.successor ?? known?.clusterId ?? identity.clusterId;
   if (successor === identity.clusterId) return null;
-  const mates = peers
+  const clusterPeers = peers
     .filter(({ clusterId, liveness }) => clusterId === successor && liveness === 'alive')
     .filter(({ data }) => data !== 'lost' && data !== 'none');
   const common = { rule: 'S15', facts: cite(facts, { successor }) } as const;
-  const names = mates.length === 0 ? '' : ` (${namesOf(mates)})`;
+  const names = clusterPeers.length === 0 ? '' : ` (${namesOf(clusterPeers)})`;
   const reason = `cluster ${successor}${names} has replaced the old cluster. Waiting to join it`;
   const when = 'Only if that cluster is permanently lost';
   const recover = runCommand(['recover', '--source', 'this-node'], { when });
   const start = takeAction('start-members', 'Start the nodes of that cluster.');
-  if (mates.length === 0) return { kind: 'ask', ...common, reason, ...advise(start, recover) };
-  const certificates = certificateRemedy(mates, facts);
+  if (clusterPeers.length === 0)
+    return { kind: 'ask', ...common, reason, ...advise(start, recover) };
+  const certificates = certificateRemedy(clusterPeers, facts);
   const advice = certificates === null ? { remedies: [start, recover] } : advise(certificates);
   return { kind: 'wait', ...common, reason, ...advice };
 }

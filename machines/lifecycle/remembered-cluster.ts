@@ -57,7 +57,7 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
 }
 
 /** S1: a machine that lost its data remembers a backup store, but none is configured. */
-export function askForForgottenStore(facts: LifecycleFacts, everyone: string): Decision | null {
+export function askForForgottenStore(facts: LifecycleFacts, situation: string): Decision | null {
   const backup = facts.data.kind === 'none' ? facts.data.backup : undefined;
   if (facts.store !== 'none' || backup === undefined) return null;
   const { storeUrl } = backup;
@@ -65,7 +65,7 @@ export function askForForgottenStore(facts: LifecycleFacts, everyone: string): D
     kind: 'ask',
     rule: 'S1',
     reason:
-      `${everyone}. No backup store is configured, but this machine's cluster was backed up to ` +
+      `${situation}. No backup store is configured, but this machine's cluster was backed up to ` +
       `${storeUrl}`,
     ...advise(
       restartWith(['--snapshot-backup-url', storeUrl], 'all nodes'),
@@ -79,7 +79,7 @@ export function askForForgottenStore(facts: LifecycleFacts, everyone: string): D
  * S8: fewer machines have lost their data than the cluster had members. The other members may only
  * be switched off, with new machines in their place.
  */
-export function askForOtherMembers(facts: LifecycleFacts, everyone: string): Decision | null {
+export function askForOtherMembers(facts: LifecycleFacts, situation: string): Decision | null {
   const { data, peers, identity } = facts;
   const lost = lostMemberOf(data);
   const others = peers.filter(({ liveness, wasMember }) => liveness === 'alive' && wasMember);
@@ -90,7 +90,7 @@ export function askForOtherMembers(facts: LifecycleFacts, everyone: string): Dec
     kind: 'ask',
     rule: 'S8',
     reason:
-      `${everyone}, but ${losers.join(' and ')} belonged to a cluster of ${size}, whose other ` +
+      `${situation}, but ${losers.join(' and ')} belonged to a cluster of ${size}, whose other ` +
       'members may still have data',
     ...advise(
       takeAction('start-members', 'Start the other members.'),
@@ -104,14 +104,14 @@ export function askForOtherMembers(facts: LifecycleFacts, everyone: string): Dec
  * S1: the nodes may have found each other by other means, but not the running cluster. So nothing
  * is created or restored until every `--peer-discovery` source has returned its nodes.
  */
-export function waitForDiscovery(facts: LifecycleFacts, everyone: string): Decision | null {
+export function waitForDiscovery(facts: LifecycleFacts, situation: string): Decision | null {
   const { undiscovered } = facts;
   if (undiscovered.length === 0) return null;
   return {
     kind: 'wait',
     rule: 'S1',
     reason:
-      `${everyone}, but peer discovery has not succeeded, so a running cluster may have been ` +
+      `${situation}, but peer discovery has not succeeded, so a running cluster may have been ` +
       `missed: ${undiscovered.join(' ')}`,
     remedies: [
       takeAction('fix-cause', 'Fix that discovery source.'),
@@ -131,19 +131,20 @@ export function waitForDiscovery(facts: LifecycleFacts, everyone: string): Decis
  */
 export function askAboutEtcdWithoutGossip(
   facts: LifecycleFacts,
-  everyone: string,
+  situation: string,
 ): Decision | null {
   const { unheard, identity } = facts;
   if (identity.requiredSize === 1 || unheard.length === 0) return null;
   if (unheard === 'unasked') {
-    const reason = `${everyone}. Checking for a running etcd at addresses that do not answer gossip`;
+    const reason =
+      `${situation}. Checking for a running etcd ` + 'at addresses that do not answer gossip';
     return { kind: 'wait', rule: 'S7', reason, facts: cite(facts) };
   }
   return {
     kind: 'ask',
     rule: 'S7',
     reason:
-      `${everyone}, but etcd answered at ${unheard.join(', ')}, where gossip finds no peer. ` +
+      `${situation}, but etcd answered at ${unheard.join(', ')}, where gossip finds no peer. ` +
       'Likely causes: a firewall, a different gossip key, or a duplicate --name',
     ...advise(
       takeAction(
@@ -160,7 +161,7 @@ export function askAboutEtcdWithoutGossip(
 }
 
 /** S2: the machines of the cluster for which this node was a standby may only be switched off. */
-export function askAboutKnownCluster(facts: LifecycleFacts, everyone: string): Decision | null {
+export function askAboutKnownCluster(facts: LifecycleFacts, situation: string): Decision | null {
   const { standsBy } = facts.identity;
   if (standsBy === undefined) return null;
   const { clusterId, names } = standsBy;
@@ -168,7 +169,7 @@ export function askAboutKnownCluster(facts: LifecycleFacts, everyone: string): D
     kind: 'ask',
     rule: 'S2',
     reason:
-      `${everyone}, but this node was a standby for cluster ${clusterId} ` +
+      `${situation}, but this node was a standby for cluster ${clusterId} ` +
       `(${names.join(', ')}), which may still have its data`,
     ...advise(
       takeAction('start-members', 'Start the machines of that cluster.'),

@@ -61,16 +61,16 @@ export function diskOf(
  * come back. With its vote, other members could form a quorum that lacks the writes since the copy.
  */
 export function secondDisk(own: Disk, peers: readonly Peer[]): SecondDisk | null {
-  const mates = peers.filter(
+  const clusterPeers = peers.filter(
     (peer) =>
       isLiving(peer) &&
       peer.clusterId !== null &&
       peer.clusterId === own.clusterId &&
       !peer.mayBeCopy,
   );
-  const newer = mates.find((mate) => isLeftBehind(own, mate));
+  const newer = clusterPeers.find((peer) => isLeftBehind(own, peer));
   if (newer !== undefined) return { peer: newer, isNewer: true };
-  const older = mates.find((mate) => isLeftBehind(mate, own));
+  const older = clusterPeers.find((peer) => isLeftBehind(peer, own));
   return older === undefined ? null : { peer: older, isNewer: false };
 }
 

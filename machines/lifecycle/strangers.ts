@@ -50,10 +50,10 @@ export function applicableAnswer({
   peers,
   successor,
 }: Pick<LifecycleFacts, 'answer' | 'data' | 'identity' | 'peers' | 'successor'>): ClusterAnswer {
-  const mates = peers.filter(
+  const clusterPeers = peers.filter(
     ({ liveness, lineage }) => liveness === 'alive' && lineage === identity.lineage,
   );
-  const isOursAlive = mates.some(({ status }) => status === 'running');
+  const isOursAlive = clusterPeers.some(({ status }) => status === 'running');
   if (answer.kind === 'silent' && answer.heir !== undefined && isOursAlive) {
     const { heir: _, ...silence } = answer;
     return silence;
@@ -62,7 +62,7 @@ export function applicableAnswer({
   if (answer.clusterId === identity.clusterId) return answer;
   if (answer.clusterId === successor && isRebuiltFrom(identity, answer)) return answer;
   if (isRebuiltFrom(identity, answer)) return isOursAlive ? { kind: 'silent' } : answer;
-  const isOursLost = data.kind === 'none' && !mates.some((mate) => mate.data === 'readable');
+  const isOursLost = data.kind === 'none' && !clusterPeers.some((peer) => peer.data === 'readable');
   const isOfOurOrigin =
     answer.record !== null && haveCommonOrigin(descentOf(identity), descentOf(answer.record));
   return isOursLost && isOfOurOrigin ? answer : { kind: 'silent' };

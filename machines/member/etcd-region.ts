@@ -10,7 +10,7 @@ import { memberSetup } from './setup.ts';
 /**
  * Asks for a new decision, because the disks and the cluster may have changed since the last one.
  */
-const anew = {
+const decideAgain = {
   target: '#member.inactive',
   actions: 'send member.ended',
   meta: { rule: 'S1' },
@@ -209,7 +209,7 @@ export const etcdRegion = memberSetup.createStateConfig({
     backingOff: {
       description: 'etcd exited or failed to start. Decides again after a back-off (S1).',
       tags: ['danger'],
-      after: { restartBackoff: anew },
+      after: { restartBackoff: decideAgain },
     },
     takingBack: {
       description: 'etcd exited before it wrote anything. Undoes the launch on disk (S7).',
@@ -230,7 +230,7 @@ export const etcdRegion = memberSetup.createStateConfig({
     obstructed: {
       description: 'etcd is blocked by a problem that may need an operator. Retries.',
       tags: ['danger', 'waitsForOperator'],
-      after: { obstructionPause: anew },
+      after: { obstructionPause: decideAgain },
     },
   },
   on: {

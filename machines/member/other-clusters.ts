@@ -60,8 +60,8 @@ export function oldClusterNeedsUs(context: MemberContext): boolean {
  * adopted etcd may have quorum, so it is probed first.
  */
 export function memberHasSecondDisk(context: MemberContext): boolean {
-  const isUnasked = context.probe === null && context.adoptedPid !== null;
-  return !isUnasked && !quorumIsHeld(context) && secondDiskSeen(context) !== null;
+  const awaitsFirstProbe = context.probe === null && context.adoptedPid !== null;
+  return !awaitsFirstProbe && !quorumIsHeld(context) && secondDiskSeen(context) !== null;
 }
 
 /**

@@ -64,8 +64,10 @@ export function recordRequest(context: MemberContext): EffectInput<'recordCluste
   const plan = isBoundByRollback(identity) ? undefined : identity.plan?.plan;
   const clusterId = ownStatus(context)?.clusterId ?? '';
   // The cluster record may be missing while a node joins, but the members remember its content.
-  const mate = context.peers.find((peer) => peer.clusterId === clusterId && peer.lineage !== null);
-  const lineage = identity.lineage ?? plan?.id ?? mate?.lineage ?? clusterId;
+  const clusterPeer = context.peers.find(
+    (peer) => peer.clusterId === clusterId && peer.lineage !== null,
+  );
+  const lineage = identity.lineage ?? plan?.id ?? clusterPeer?.lineage ?? clusterId;
   return {
     record: recordOf(context, lineage),
     restored: plan?.snapshot ?? null,

@@ -85,12 +85,14 @@ function refuseWhileVoterIsUnhealthy(
   { trustedAnew }: TrustReport,
 ): Refusal | null {
   const healthy = healthyVoters(members, statuses);
-  const ill = votersOf(members).find(
+  const unhealthy = votersOf(members).find(
     (voter) => !healthy.includes(voter) && !trustedAnew.includes(voter.id),
   );
-  if (ill === undefined) return null;
+  if (unhealthy === undefined) return null;
   return {
     rule: 'S14',
-    sentence: `member ${memberName(ill)} is unhealthy, and only one member may be down at a time`,
+    sentence:
+      `member ${memberName(unhealthy)} is unhealthy, and only one member may be down ` +
+      'at a time',
   };
 }

@@ -18,8 +18,8 @@ export function isSteward(facts: {
   const running = peers.filter(runsWithQuorum);
   const leader = members.find(({ id }) => id === leaderId);
   if (leader && running.some((peer) => isNodeOfMember(peer, leader))) return false;
-  const mates = running.filter((peer) =>
+  const voterPeers = running.filter((peer) =>
     votersOf(members).some((member) => isNodeOfMember(peer, member)),
   );
-  return mates.every((peer) => own.name < peer.name);
+  return voterPeers.every((peer) => own.name < peer.name);
 }

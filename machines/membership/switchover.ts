@@ -148,9 +148,9 @@ function onlyVoter(leader: Member): SwitchoverRefusal {
 
 function refused(
   obstacle: SwitchoverRefusal['obstacle'],
-  told: Pick<SwitchoverRefusal, 'sentence' | 'remedy'>,
+  message: Pick<SwitchoverRefusal, 'sentence' | 'remedy'>,
 ): SwitchoverRefusal {
-  return { kind: 'refused', obstacle, ...told };
+  return { kind: 'refused', obstacle, ...message };
 }
 
 function namesOf(members: readonly Member[]): string {

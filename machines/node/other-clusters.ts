@@ -19,13 +19,13 @@ function neighbouringCluster({ answer, peers, identity }: SupervisorContext): Kn
     return { clusterId, names: members.map(memberName) };
   }
   const hasData = ({ data, status }: Peer) => data === 'readable' || status === 'running';
-  const mate = peers.find(
+  const clusterPeer = peers.find(
     (peer) => peer.clusterId !== null && hasData(peer) && peer.requiredSize === requiredSize,
   );
-  const clusterId = mate?.clusterId;
+  const clusterId = clusterPeer?.clusterId;
   if (!clusterId) return null;
-  const mates = peers.filter((peer) => peer.clusterId === clusterId);
-  return { clusterId, names: mates.map(({ name }) => name) };
+  const clusterPeers = peers.filter((peer) => peer.clusterId === clusterId);
+  return { clusterId, names: clusterPeers.map(({ name }) => name) };
 }
 
 /**

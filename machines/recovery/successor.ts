@@ -18,8 +18,8 @@ export function successorKnown({ identity, data, peers }: KnownHere): Successor 
   const alive = peers.filter(({ liveness }) => liveness === 'alive');
   const last = data.kind === 'readable' ? data.ranLast?.clusterId : undefined;
   if (last !== undefined && last !== identity.clusterId) {
-    const mate = alive.find(({ clusterId }) => clusterId === last);
-    return { clusterId: last, lineage: mate?.lineage ?? null };
+    const clusterPeer = alive.find(({ clusterId }) => clusterId === last);
+    return { clusterId: last, lineage: clusterPeer?.lineage ?? null };
   }
   const heir = alive
     .filter(({ clusterId }) => clusterId !== null && clusterId !== identity.clusterId)

@@ -43,13 +43,13 @@ export function withoutEtcdForCopy(
   const { order, identity, fetchedEtcd, peers } = context;
   const version = order?.etcdVersion;
   if (version === undefined) return [];
-  const mates = peers.filter(
+  const clusterPeers = peers.filter(
     ({ liveness, lineage }) => liveness === 'alive' && lineage === identity.lineage,
   );
-  const lacking = mates.filter(({ etcdFetched }) => etcdFetched !== version);
+  const lacking = clusterPeers.filter(({ etcdFetched }) => etcdFetched !== version);
   return [
     ...(fetchedEtcd === version ? [] : [identity.name]),
     ...lacking.map(({ name }) => name),
-    ...(mates.length + 1 < identity.requiredSize ? ['an unreachable node'] : []),
+    ...(clusterPeers.length + 1 < identity.requiredSize ? ['an unreachable node'] : []),
   ];
 }

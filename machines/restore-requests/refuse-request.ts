@@ -127,29 +127,31 @@ function refuseRollback(context: RequestView, order: OperatorRestoreRequest): st
       `has ${listed} voters now. Wait for the resize to finish, or ${way}`
     );
   }
-  const mates = peers.filter(
+  const clusterPeers = peers.filter(
     ({ liveness, lineage, status }) =>
       liveness === 'alive' && lineage === identity.lineage && status === 'running',
   );
-  const present = mates.length + 1;
+  const present = clusterPeers.length + 1;
   if (present === requiredSize) {
-    return order.etcdVersion === undefined ? null : refuseCopying(context, mates);
+    return order.etcdVersion === undefined ? null : refuseCopying(context, clusterPeers);
   }
   const away = (context.observation?.members ?? [])
     .filter(({ id }) => id !== identity.memberId)
-    .filter((member) => !mates.some((mate) => isNodeOfMember(mate, member)))
+    .filter((member) => !clusterPeers.some((peer) => isNodeOfMember(peer, member)))
     .map(memberName);
   const missing = away.length === 0 ? '' : ` (missing: ${away.join(', ')})`;
   return `${present} of ${requiredSize} nodes are running${missing}, and ${allMustRun}`;
 }
 
-function refuseCopying(context: RequestView, mates: readonly Peer[]): string | null {
+function refuseCopying(context: RequestView, clusterPeers: readonly Peer[]): string | null {
   if (context.identity.wantedSettings !== undefined) {
     return 'an earlier change of the etcd version or settings is still in progress';
   }
   // Freeing space disarms alarms, including the one that blocks writes for a restore (S2).
   if (writesAreRefused(context)) return 'the database is full. Free space in it first';
-  const unable = mates.filter(({ copiesKeys }) => copiesKeys !== true).map(({ name }) => name);
+  const unable = clusterPeers
+    .filter(({ copiesKeys }) => copiesKeys !== true)
+    .map(({ name }) => name);
   return unable.length === 0
     ? null
     : `e2d on ${unable.join(', ')} is too old to start from copied keys. Upgrade it first`;

@@ -29,7 +29,9 @@ export function versionConflictWithData(own: string, last: string): VersionConfl
   }
   if (step > 1) return tooFar(`the data was last used by etcd ${last}`, { own, from: last });
   const hazard = hazardBetween(last, own);
-  return hazard && told(hazard, `etcd ${own} has a known problem with data from etcd ${last}`);
+  return (
+    hazard && hazardConflict(hazard, `etcd ${own} has a known problem with data from etcd ${last}`)
+  );
 }
 
 /**
@@ -84,7 +86,10 @@ export function hazardWithMembers(own: string, members: readonly string[]): Vers
   for (const member of members) {
     const hazard = hazardBetween(member, own);
     if (hazard !== null)
-      return told(hazard, `etcd ${own} has a known problem in a cluster with etcd ${member}`);
+      return hazardConflict(
+        hazard,
+        `etcd ${own} has a known problem in a cluster with etcd ${member}`,
+      );
   }
   return null;
 }
@@ -94,9 +99,9 @@ export function hazardWithMembers(own: string, members: readonly string[]): Vers
  * never the real version of a cluster that supports learners. In that case, or if etcd was not
  * asked, the result is the lowest version among the members that answered.
  */
-export function clusterVersionOf(members: readonly string[], told = '3.0'): string {
-  if (minorOf(told) !== '3.0') return told;
-  return [...members].sort(compare)[0] ?? told;
+export function clusterVersionOf(members: readonly string[], reported = '3.0'): string {
+  if (minorOf(reported) !== '3.0') return reported;
+  return [...members].sort(compare)[0] ?? reported;
 }
 
 /** Returns `3.6` for `3.6.14`. */
@@ -113,7 +118,7 @@ function tooFar(where: string, { own, from }: { own: string; from: string }): Ve
   };
 }
 
-function told({ sentence, remedy }: Hazard, what: string): VersionConflict {
+function hazardConflict({ sentence, remedy }: Hazard, what: string): VersionConflict {
   return { sentence: `${what}: ${sentence}`, remedy };
 }
 

@@ -100,7 +100,7 @@ test('removes a few guards for real, and reports one whose removal no test detec
       { doubt: null },
       { doubt: null },
       { doubt: null },
-      { guard: { id: 'idle' }, doubt: expect.stringContaining('nothing notices that it is gone') },
+      { guard: { id: 'idle' }, doubt: expect.stringContaining('no test detects its removal') },
     ],
   });
 });
@@ -110,7 +110,7 @@ describe('each of these checks', () => {
   const seen = { isTakenOut: true, broken: [], passed: [], failed: [`x > ${name}`] };
 
   test.each<[string, Partial<Parameters<typeof doubtOf>[1]>, RegExp]>([
-    ['whose test passes without it', { failed: [], passed: [name] }, /nothing notices/],
+    ['whose test passes without it', { failed: [], passed: [name] }, /no test detects/],
     ['whose test is not there', { failed: ['x > another'] }, /has no test/],
     ['whose file the test does not load', { isTakenOut: false }, /does not load/],
     ['that cannot be taken out without breaking the file', { broken: ['a.ts'] }, /proves nothing/],

@@ -1,18 +1,18 @@
 import type { Guard } from './guard.ts';
 
-/** A scenario of `test/simulation/corpus.json`, by the beginning of its sentence. */
+/** A scenario of `test/simulation/corpus.json`, identified by the start of its description. */
 const inCorpus = (sentence: string) => ({
   file: 'test/simulation/corpus.test.ts',
   test: `never again: ${sentence}`,
 });
 
-/** What it takes a whole cluster to notice: each brings back what the corpus keeps. */
+/** Guards that only a simulated cluster can test. Each covers a bug from the corpus. */
 export const corpusGuards: readonly Guard[] = [
   {
     id: 'S1-unseen-data',
     rule: 'S1',
-    guard: 'a node whose data cannot be seen now decides nothing',
-    prevents: 'A healthy member that is removed while its disk is on its way.',
+    guard: 'a node makes no decision while its data cannot be inspected',
+    prevents: 'A healthy member is removed while its disk is still being mounted.',
     file: 'machines/lifecycle/own-disk.ts',
     find: "  if (data.kind !== 'unknown') return null;",
     without: "  if (data.kind !== 'unknown' || data.problem) return null;",
@@ -21,8 +21,8 @@ export const corpusGuards: readonly Guard[] = [
   {
     id: 'S4-newest-by-history',
     rule: 'S4',
-    guard: 'the newest snapshot is that of the latest history, not of the highest revision',
-    prevents: 'An abandoned history that comes back after a cluster was put back and lost.',
+    guard: 'snapshots are ordered by history, not by revision',
+    prevents: 'An abandoned history is restored after a cluster was rolled back and then lost.',
     file: 'machines/backup/snapshot-order.ts',
     find: '    b.ordinal - a.ordinal ||\n    b.raftTerm - a.raftTerm ||\n',
     without: '',
@@ -31,8 +31,8 @@ export const corpusGuards: readonly Guard[] = [
   {
     id: 'S6-one-wrong-clock',
     rule: 'S6',
-    guard: 'the longest step between two snapshots makes none older',
-    prevents: 'A retention that takes nearly all because one clock was ahead.',
+    guard: 'the largest gap between two snapshots does not count towards their age',
+    prevents: 'Nearly all snapshots are pruned because one clock was ahead.',
     file: 'machines/backup/retention.ts',
     find: 'passedMs - longestMs',
     without: 'passedMs',
@@ -41,10 +41,11 @@ export const corpusGuards: readonly Guard[] = [
   {
     id: 'S8-data-before-each-start',
     rule: 'S8',
-    guard: 'the data is looked at before each start, and decided on anew once etcd has ended',
-    prevents: 'An empty etcd under the old ids, and a quorum without acknowledged writes.',
+    guard: 'the data is checked before each start, and the start is decided again after etcd exits',
+    prevents:
+      'An empty etcd starts under the old IDs, and forms a quorum without acknowledged writes.',
     file: 'machines/member/etcd-region.ts',
-    find: 'after: { restartBackoff: anew }',
+    find: 'after: { restartBackoff: decideAgain }',
     without: "after: { restartBackoff: { target: 'launching' } }",
     backedUpBy: {
       file: 'src/member/launch-own-etcd.ts',
@@ -56,8 +57,8 @@ export const corpusGuards: readonly Guard[] = [
   {
     id: 'S1-remembered-disk',
     rule: 'S1',
-    guard: 'a machine remembers that its data is on a disk of its own, as the simulation has it',
-    prevents: 'A second cluster on the folders that late disks are to be mounted on.',
+    guard: 'a simulated machine remembers that its data is on a separate disk',
+    prevents: 'A second cluster is created in the mount points of disks that are mounted late.',
     file: 'src/simulation/simulated-host.ts',
     find: 'if (machine.disk.isMounted) machine.knowsDisk = true;',
     without: '',
@@ -66,8 +67,8 @@ export const corpusGuards: readonly Guard[] = [
   {
     id: 'S22-deleted-record',
     rule: 'S22',
-    guard: 'the record of a cluster is written again where it is gone',
-    prevents: 'No snapshots any more, and no way back, once somebody has deleted all keys.',
+    guard: 'a missing cluster record is written again',
+    prevents: 'Snapshots and rollbacks stop working after an operator deletes all keys.',
     file: 'src/etcd/membership/cluster-record.ts',
     find: 'standing !== null && !isWrong(standing)',
     without: 'standing === null || !isWrong(standing)',
@@ -76,8 +77,8 @@ export const corpusGuards: readonly Guard[] = [
   {
     id: 'S7-cloned-machines',
     rule: 'S7',
-    guard: 'a node that nothing binds has a new id at every start',
-    prevents: 'Machines that were cloned, and take one another for themselves.',
+    guard: 'a node that is bound to no cluster or plan gets a new ID at every start',
+    prevents: 'Cloned machines mistake each other for themselves.',
     file: 'machines/lifecycle/identity-at-start.ts',
     find: 'if (remembered === null || !isBound) {',
     without: 'if (remembered === null) {',
@@ -86,8 +87,9 @@ export const corpusGuards: readonly Guard[] = [
   {
     id: 'S2-bound-node-serves',
     rule: 'S2',
-    guard: 'etcd is run while an order to go back waits for another node',
-    prevents: 'Whole disks without an etcd, for a coordinator that is gone for ever.',
+    guard: 'etcd runs while a rollback request waits for another node',
+    prevents:
+      'Nodes with intact data never start etcd, because the coordinator is permanently gone.',
     file: 'machines/lifecycle/decide-restore.ts',
     find: '  if (hasData && isBoundByRollback(facts.identity) && !isCalledBack(facts)) return null;\n',
     without: '',

@@ -1,12 +1,12 @@
 import type { Guard } from './guard.ts';
 
-/** What strangers, old packets and old facts cannot do. */
+/** Guards against untrusted senders, replayed packets and stale observations. */
 export const gateGuards: readonly Guard[] = [
   {
     id: 'S11-hearsay',
     rule: 'S11',
-    guard: 'nobody is new or back in gossip before it has answered a question of today',
-    prevents: 'A dead member that is never replaced, because its old packets are sent again.',
+    guard: 'a node joins or returns to gossip only after it answers a fresh probe',
+    prevents: 'A dead member is never replaced, because its old packets are replayed.',
     file: 'src/gossip/membership.ts',
     find: '!hasAnswered && !isKnownThere',
     without: 'false',
@@ -18,8 +18,8 @@ export const gateGuards: readonly Guard[] = [
   {
     id: 'S22-proven-users',
     rule: 'S22',
-    guard: 'whom e2d asks as is believed of the member’s own server alone',
-    prevents: 'A user who makes himself root by naming himself as the e2d of a member.',
+    guard: 'a claim to be a member’s e2d must be signed with that member’s server key',
+    prevents: 'A user gains the root role by claiming to be the e2d of a member.',
     file: 'src/etcd/users/claim.ts',
     find: 'proof !== undefined && isSigned(textOf(claim), proof, serverKey)',
     without: 'true',
@@ -31,8 +31,8 @@ export const gateGuards: readonly Guard[] = [
   {
     id: 'S24-silent-members',
     rule: 'S24',
-    guard: 'who answers is looked at also while etcd gives no list of its members',
-    prevents: 'Dead members that are shown as healthy for as long as quorum is lost.',
+    guard: 'members are probed even while etcd returns no member list',
+    prevents: 'Dead members are shown as healthy for as long as quorum is lost.',
     file: 'machines/member/observations.ts',
     find: 'members: known, statuses, progress: null',
     without: 'members: known, statuses: observation?.statuses ?? {}, progress: null',
@@ -44,8 +44,8 @@ export const gateGuards: readonly Guard[] = [
   {
     id: 'S24-out-of-sight',
     rule: 'S24',
-    guard: 'what was seen of the cluster is forgotten where nobody watches it',
-    prevents: 'Decisions and answers on a look that is hours old.',
+    guard: 'observations of the cluster are cleared when monitoring stops',
+    prevents: 'Decisions and status reports rely on observations that are hours old.',
     file: 'machines/member/machine.ts',
     find: "exit: 'clearObservations',",
     without: '',

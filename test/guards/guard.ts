@@ -1,36 +1,36 @@
 import type { RuleId } from '../../machines/rules.ts';
 
-/** What notices that a guard is gone: a test, or a seed of the simulation. */
+/** The test or simulation seed that fails when a guard is removed. */
 export type Catcher =
-  /** `test` is a text that stands in the file, and in the full name of the test that fails. */
+  /** `test` occurs in the file, and in the full name of the test that fails. */
   { readonly file: string; readonly test: string } | { readonly seed: number };
 
-/** Code that is taken out. */
+/** A piece of code to remove. */
 export interface Cut {
   readonly file: string;
-  /** Text of the file, there exactly once. */
+  /** Source text that occurs exactly once in the file. */
   readonly find: string;
-  /** What stands there once the guard is taken out. */
+  /** The text that replaces `find`. */
   readonly without: string;
 }
 
-/** A guard of a safety rule: where it stands, how it is taken out, and what notices that. */
+/** Code that enforces a safety rule, how to remove it, and the test that then fails. */
 export interface Guard extends Cut {
-  /** The rule and a few words, unique: `S11-time-out`. */
+  /** A unique ID that starts with the rule: `S11-time-out`. */
   readonly id: string;
   readonly rule: RuleId;
-  /** What the guard asks or does, in a few words. */
+  /** What the guard checks or does, in a few words. */
   readonly guard: string;
   /** What would happen without it, as one sentence. */
   readonly prevents: string;
-  /** A second guard that would do alone: it is taken out too. */
+  /** A second guard that would be enough on its own, so it is removed too. */
   readonly backedUpBy?: Cut;
   readonly caughtBy: Catcher;
-  /** A seed of the simulation that notices too. */
+  /** A simulation seed that also fails without the guard. */
   readonly seed?: number;
 }
 
-/** The guard once for each of its catchers. */
+/** Returns one copy of the guard for each of its catchers. */
 export function eachCatcher({ seed, ...guard }: Guard): readonly Guard[] {
   return seed === undefined
     ? [guard]
@@ -41,11 +41,11 @@ export function cutsOf(guard: Guard): readonly Cut[] {
   return guard.backedUpBy === undefined ? [guard] : [guard, guard.backedUpBy];
 }
 
-/** The source without this code. Throws when the code is not where it is said to be. */
+/** Returns the source without this code. Throws unless the code occurs exactly once. */
 export function takeOut({ file, find, without }: Cut, source: string): string {
   const parts = source.split(find);
   if (parts.length === 2) return parts.join(without);
-  throw new Error(`this text is in ${file} ${parts.length - 1} times, not once: ${find}`);
+  throw new Error(`${file} contains this text ${parts.length - 1} times instead of once: ${find}`);
 }
 
 export function catcherOf({ caughtBy }: Guard): { readonly file: string; readonly test: string } {

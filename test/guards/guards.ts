@@ -18,7 +18,7 @@ import { shutdownGuards } from './shutdown-guards.ts';
 import { sizeGuards } from './size-guards.ts';
 import { wiringGuards } from './wiring-guards.ts';
 
-/** Every guard that is taken out to see whether a test notices. */
+/** All guards. Each is removed in turn to check that a test fails without it. */
 export const guards: readonly Guard[] = [
   ...lifecycleGuards,
   ...planGuards,

@@ -8,7 +8,7 @@ export const operationGuards: readonly Guard[] = [
   {
     id: 'S26-lost-record',
     rule: 'S26',
-    guard: 'the end of a history is not restored past a newer snapshot without a record',
+    guard: 'a restore of the latest data does not skip a newer snapshot whose record is missing',
     prevents: 'Older data is returned as the latest, without a warning.',
     file: 'machines/backup/planner/latest.ts',
     find: '[...unread, ...withoutRecord(first, all)]',
@@ -61,13 +61,13 @@ export const operationGuards: readonly Guard[] = [
     id: 'S28-recover-on-holder',
     rule: 'S28',
     guard: 'a node without data names the node on which to recover',
-    prevents: 'A cluster waits for a quorum that cannot return, and names no way out.',
+    prevents: 'A cluster waits for a quorum that cannot return, and suggests no remedy.',
     file: 'machines/lifecycle/decide.ts',
     find: "return { ...wait, reason, ...advise(runCommand(['recover'], { on })) };",
     without: 'return { ...wait, reason };',
     caughtBy: {
       file: 'test/unit/machines/lifecycle/decide.test.ts',
-      test: 'S2: who waits for data that is too little for a quorum says what goes on with it',
+      test: 'S2: a node that waits for too few data holders says how to recover',
     },
   },
   {

@@ -5,14 +5,14 @@ import { catcherOf, type Guard } from './guard.ts';
 import { TakeOut } from './take-out-plugin.ts';
 import { baselineDoubts, doubtOf, type Observed } from './verdict.ts';
 
-/** A guard and why it is not proven; null when it is. */
+/** The result for one guard. `doubt` is null if a test detected its removal. */
 export interface Proof {
   readonly guard: Guard;
   readonly doubt: string | null;
 }
 
 export interface Proofs {
-  /** What is wrong with the tests while every guard is in place. */
+  /** Problems of the tests while every guard is in place. */
   readonly baseline: readonly string[];
   readonly proofs: readonly Proof[];
 }
@@ -20,8 +20,8 @@ export interface Proofs {
 const baselineOf = (seed: number | null) => (seed === null ? 'baseline' : `baseline ${seed}`);
 
 /**
- * Runs, for each guard, the test that is to notice that it is gone, and all of these tests with
- * everything in place. One run of vitest, in which each guard is a project of its own.
+ * Runs each guard's test without that guard, and all of these tests on unchanged code. This is a
+ * single vitest run with one project per guard.
  */
 export async function proveGuards(guards: readonly Guard[]): Promise<Proofs> {
   const takeOuts = new Map(guards.map((guard) => [guard, new TakeOut(guard)]));
@@ -55,7 +55,7 @@ export async function proveGuards(guards: readonly Guard[]): Promise<Proofs> {
   };
 }
 
-/** One for all tests, and one for each seed. */
+/** Returns one project for all tests, and one for each seed. */
 function baselineProjects(guards: readonly Guard[]) {
   const seeds = new Set(guards.map(seedOf));
   return [...seeds].map((seed) => {
@@ -69,7 +69,7 @@ function projectOf(name: string, include: readonly string[], seed: number | null
   return {
     name,
     include: [...include],
-    // A test that times out would count as a proof, so the limit only catches a hang.
+    // A test that times out would count as a detection, so the limit only catches a hang.
     testTimeout: 300_000,
     // The input that exposes the missing guard may be among those that CI leaves out.
     env: { TEST_LONG: '1', ...(seed === null ? {} : { E2D_GUARD_SEED: String(seed) }) },

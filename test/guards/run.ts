@@ -4,7 +4,7 @@ import { proveGuards } from './prove.ts';
 import { writeTable } from './table.ts';
 
 /**
- * Takes out each guard of the safety rules, and looks whether its test notices.
+ * Removes each guard of the safety rules in turn, and checks that its test fails.
  *
  *   tsx test/guards/run.ts [ID or RULE ...]
  *   tsx test/guards/run.ts --seeds=N [ID or RULE ...]
@@ -26,7 +26,7 @@ async function main(args: readonly string[]): Promise<number> {
 
 function choose(names: readonly string[]): readonly Guard[] {
   const unknown = names.filter((name) => !guards.some(({ id, rule }) => [id, rule].includes(name)));
-  if (unknown.length > 0) throw new Error(`no guard has the id or rule ${unknown.join(', ')}`);
+  if (unknown.length > 0) throw new Error(`no guard has the ID or rule ${unknown.join(', ')}`);
   return guards.filter(({ id, rule }) => names.length === 0 || [id, rule].some(isIn(names)));
 }
 
@@ -48,12 +48,12 @@ async function prove(chosen: readonly Guard[]): Promise<number> {
   const seconds = Math.round((performance.now() - startMs) / 1_000);
   const proven = proofs.length - doubts.length;
   process.stdout.write(
-    `${proven} of ${proofs.length} proofs hold, of ${chosen.length} guards, in ${seconds} s.\n`,
+    `${proven} of ${proofs.length} checks passed for ${chosen.length} guards in ${seconds} s.\n`,
   );
   return baseline.length + doubts.length > 0 ? 1 : 0;
 }
 
-/** Prints, guard by guard, the seeds that notice that it is gone. */
+/** Prints, for each guard, the seeds that fail without it. */
 async function findSeeds(chosen: readonly Guard[], count: number): Promise<number> {
   const seeds = Array.from({ length: count }, (_, at) => at + 1);
   for (const guard of chosen) {

@@ -5,13 +5,13 @@ const redacted = {
   test: 'a configuration for the log keeps no value that may be a secret',
 };
 
-/** What keeps secrets from where they could be read. */
+/** Guards that keep secrets from leaking. */
 export const secretGuards: readonly Guard[] = [
   {
     id: 'S20-extra-arguments',
     rule: 'S20',
     guard: 'values of extra arguments are left out of logs',
-    prevents: 'A token in the log because it was given to etcd.',
+    prevents: 'A token that was passed to etcd appears in the log.',
     file: 'src/config/redact.ts',
     find: 'config.etcd.extraArgs.map(withoutValue)',
     without: 'config.etcd.extraArgs',
@@ -20,8 +20,8 @@ export const secretGuards: readonly Guard[] = [
   {
     id: 'S20-addresses',
     rule: 'S20',
-    guard: 'user and query of an address are left out of logs',
-    prevents: 'The password of a mirror in the log.',
+    guard: 'the user and query parts of a URL are left out of logs',
+    prevents: 'The password of a mirror appears in the log.',
     file: 'src/config/redact.ts',
     find: 'withoutUser(config.etcd.releasesUrl)',
     without: 'config.etcd.releasesUrl',
@@ -30,8 +30,8 @@ export const secretGuards: readonly Guard[] = [
   {
     id: 'S20-environment',
     rule: 'S20',
-    guard: 'etcd gets the variables it needs, and no others',
-    prevents: 'Credentials in the environment of a process that others may look at.',
+    guard: 'etcd gets only the environment variables that it needs',
+    prevents: 'Credentials leak into the environment of another process.',
     file: 'src/etcd/flags/etcd-environment.ts',
     find: '(needed.has(name) || asked.has(name))',
     without: 'true',
@@ -43,8 +43,8 @@ export const secretGuards: readonly Guard[] = [
   {
     id: 'S20-private-state',
     rule: 'S20',
-    guard: 'files of the state dir are for their owner only',
-    prevents: 'An identity that everybody on the machine can read.',
+    guard: 'only the owner can read files in the state directory',
+    prevents: 'Every user on the machine can read the node’s identity.',
     file: 'src/etcd/data-dir/atomic-file.ts',
     find: 'mode: 0o600',
     without: 'mode: 0o644',
@@ -56,8 +56,8 @@ export const secretGuards: readonly Guard[] = [
   {
     id: 'S20-private-recording',
     rule: 'S20',
-    guard: 'recordings are for their owner only',
-    prevents: 'A cluster’s history that everybody on the machine can read.',
+    guard: 'only the owner can read the event log',
+    prevents: 'Every user on the machine can read the cluster’s history.',
     file: 'src/journal/segment-file.ts',
     find: "'w', 0o600",
     without: "'w', 0o644",
@@ -69,8 +69,8 @@ export const secretGuards: readonly Guard[] = [
   {
     id: 'S20-credentials-of-a-mirror',
     rule: 'S20',
-    guard: 'an address to download from carries no credentials',
-    prevents: 'A password in an error that names the address.',
+    guard: 'a download URL contains no credentials',
+    prevents: 'A password appears in an error that names the URL.',
     file: 'src/etcd/binaries/releases.ts',
     find: "base.password = '';",
     without: '',

@@ -2,7 +2,7 @@ import type { Plugin } from 'vitest/config';
 import { projectFolder } from '../architecture/project-files.ts';
 import { type Cut, cutsOf, type Guard, takeOut } from './guard.ts';
 
-/** Rewrites the guard's files as they are loaded; the files themselves stay as they are. */
+/** Rewrites the guard's files as they are loaded; the files on disk are not changed. */
 export class TakeOut {
   readonly plugin: Plugin;
   readonly #left: Set<Cut>;

@@ -1,31 +1,34 @@
 import { catcherOf, type Guard } from './guard.ts';
 
-/** What came of the tests of one run. */
+/** The test results of one run. */
 export interface Observed {
-  /** Whether the file that the guard stands in was loaded, and so the guard taken out. */
+  /** Whether the guard's file was loaded, and the guard therefore removed. */
   readonly isTakenOut: boolean;
-  /** Files that could not even be loaded, or broke outside of a test, and of what. */
+  /** Files that failed to load or failed outside a test, with their errors. */
   readonly broken: readonly string[];
   /** Full names of tests. */
   readonly passed: readonly string[];
   readonly failed: readonly string[];
 }
 
-/** Why a guard is not proven by what was seen without it; null when it is. */
+/** Returns why the run did not detect the removal of the guard, or null if it did. */
 export function doubtOf(guard: Guard, without: Observed): string | null {
   const { file, test } = catcherOf(guard);
   const named = (names: readonly string[]) => names.filter((name) => name.includes(test));
   if (without.broken.length > 0) {
-    return `without it its tests cannot be run at all, which proves nothing: ${without.broken.join('; ')}`;
+    return (
+      'the tests cannot run without this guard, which proves nothing: ' +
+      `${without.broken.join('; ')}`
+    );
   }
   if (!without.isTakenOut) return `${file} does not load ${guard.file}`;
   if (named(without.failed).length > 0) return null;
   return named(without.passed).length > 0
-    ? `nothing notices that it is gone: "${test}" of ${file} passes without it`
+    ? `no test detects its removal: "${test}" in ${file} passes without it`
     : `${file} has no test "${test}"`;
 }
 
-/** What is wrong with the tests that are to notice, before anything is taken out. */
+/** Returns the problems of the guards' tests on unchanged code. */
 export function baselineDoubts(
   guards: readonly Guard[],
   { broken, passed, failed }: Omit<Observed, 'isTakenOut'>,
@@ -33,7 +36,7 @@ export function baselineDoubts(
   const unseen = guards
     .map(catcherOf)
     .filter(({ test }) => !passed.some((name) => name.includes(test)))
-    .map(({ file, test }) => `"${test}" of ${file} is not there, or does not pass`);
+    .map(({ file, test }) => `"${test}" in ${file} is missing or does not pass`);
   return [
     ...broken,
     ...failed.map((name) => `"${name}" fails with all guards in place`),

@@ -5,7 +5,7 @@ const inInterlock = (test: string) => ({
   test,
 });
 
-/** What keeps charts that run together, or one after another, out of each other's way. */
+/** Guards that keep statecharts from interfering with each other. */
 export const wiringGuards: readonly Guard[] = [
   {
     id: 'S14-no-rotation-during-restart',

@@ -50,28 +50,28 @@ test('a healthy start takes ten lines of a log', async () => {
 
 test('a node that is cut off tells of the lost quorum once, and once of its return', async () => {
   const lines = await newsOf('partition');
-  const [lost, ...more] = matching(lines, /has (lost quorum|quorum again)/);
+  const [lost, ...more] = matching(lines, /(lost|regained) quorum/);
   expect(lost).toMatch(
-    /^(n\d) error \1 has lost quorum, and takes no writes until 2 of the 3 voters reach one another; no answer from n\d and n\d\.$/,
+    /^(n\d) error \1 lost quorum, and accepts no writes until 2 of the 3 voters can reach each other\. Unreachable: n\d and n\d\.$/,
   );
-  expect(more).toEqual([expect.stringMatching(/^(n\d) warn \1 has quorum again, after \d+s/)]);
+  expect(more).toEqual([expect.stringMatching(/^(n\d) warn \1 regained quorum after \d+s/)]);
 });
 
 test('a node that is gone is told of by its name, and so is the removal of its member', async () => {
   const lines = await newsOf('replacement');
   const death =
-    / warn n\d at http:\S+ is dead to the other nodes: .*; once it has been away for \d+m?s \(--health-check-timeout\), a new node may take its place\.$/;
+    / warn n\d at http:\S+ is unreachable: .*\. A new node can replace it once it has been down for \d+m?s \(--health-check-timeout\)\.$/;
   expect(matching(lines, death)).toHaveLength(2);
   const removals = matching(lines, / warn n\d \(member [0-9a-f]+\) was removed from the cluster/);
   expect(removals).toHaveLength(2);
-  expect(matching(removals, /: this node had it removed, for it was gone for /)).toHaveLength(1);
+  expect(matching(removals, /this node removed it, because it was down for /)).toHaveLength(1);
 });
 
 test('a total loss is told on every node, and what was restored for it', async () => {
   const lines = await newsOf('total-loss');
-  expect(matching(lines, / error No node has data of the cluster any more: /)).toHaveLength(3);
+  expect(matching(lines, / error No node has the cluster's data any more\. /)).toHaveLength(3);
   const restored =
-    / warn The cluster is restored from snapshot \S+ \(revision \d+, taken at 20\S+Z\): /;
+    / warn Restoring the cluster from snapshot \S+ \(revision \d+, taken at 20\S+Z\)\. /;
   expect(matching(lines, restored)).toHaveLength(3);
   expect(lines).toHaveLength(6);
 });

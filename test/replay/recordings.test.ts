@@ -58,7 +58,7 @@ test.each([
   ['a state', /"state":"[^"]+"/, '"state":"stopped"', 'but that state is not active'],
   ['an event', /"type":"[^"]+"/, '"type":"xstate.done.actor.x"', 'no earlier entry requested x'],
   ['a time', /"atMs":\d+/, '"atMs":0', 'its time is before that of the previous entry'],
-  ['a number', /"seq":\d+/, '"seq":999', 'are missing'],
+  ['a sequence number', /"seq":\d+/, '"seq":999', 'are missing'],
 ])('a format 1 log in which %s was edited fails', async (_, pattern, replacement, message) => {
   const directory = await mkdtemp(join(tmpdir(), 'e2d-recordings-'));
   onTestFinished(() => rm(directory, { recursive: true }));

@@ -1,25 +1,24 @@
-/** What each story in `recordings/` shows, as its recordings' test holds it to. */
+/** What each scenario in `recordings/` shows. `claims.test.ts` checks these descriptions. */
 export const stories = {
-  bootstrap:
-    'Three blank nodes meet, agree on one plan and form a cluster; then all are stopped in order.',
+  bootstrap: 'Three empty nodes agree on one plan, form a cluster, and are then stopped cleanly.',
   'power-cycle':
-    'All three nodes are killed at once, with their etcd, and started again: each restarts from its own data, and no store is asked.',
+    'All three nodes and their etcd processes are killed at once. Each restarts from its own data, without reading the backup store.',
   'lost-disk':
-    'The leader is killed and loses its disk: it comes back blank, replaces its own dead member, and is a voter again under another member id.',
+    'The leader is killed and loses its disk. It returns empty, replaces its own dead member, and becomes a voter with a new member ID.',
   partition:
-    'The leader is cut off for less than the time-out: the majority elects another, nobody changes the member list, and all goes on when the network heals.',
+    'The leader is partitioned for less than the timeout. The majority elects a new leader, the membership is unchanged, and the node returns when the network heals.',
   'long-partition':
-    'The leader is cut off for longer than the time-out: the other two keep it, for no node waits for its place, and all goes on when the network heals.',
+    'The leader is partitioned for longer than the timeout. It stays a member because no replacement is waiting, and returns when the network heals.',
   replacement:
-    'A node is gone for good: after the time-out it is removed, and a node at a new address joins in its place.',
+    'A node is permanently lost. It is removed after the timeout, and a node at a new address replaces it.',
   paused:
-    'The leader and its etcd are frozen for less than the time-out, as a virtual machine that is moved: it doubts itself first, and nobody is removed.',
+    'The leader and its etcd are paused for less than the timeout, as in a VM migration. It distrusts its own observations, and no member is removed.',
   'etcd-killed':
-    'The etcd of one node is killed: its e2d starts it again from the same data, as the same member.',
+    'The etcd of one node is killed. Its e2d restarts it from the same data, as the same member.',
   'e2d-killed':
-    'One e2d is killed and started again: it adopts the etcd that ran on without it, and starts none.',
+    'One e2d is killed and restarted. It adopts the etcd that kept running, and starts no new one.',
   'total-loss':
-    'All three nodes lose their disks: they agree on one snapshot of the store, each restores that very file, and the cluster goes on as a new lineage.',
+    'All three nodes lose their disks. They agree on one snapshot, each restores that file, and the cluster continues as a new lineage.',
 } as const;
 
 export type StoryName = keyof typeof stories;

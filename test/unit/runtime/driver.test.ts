@@ -122,7 +122,7 @@ describe('the driver', () => {
     expect(driver.snapshot.context.identity).toEqual(identity());
   });
 
-  test('takes in what came before its start after its first step, and begins nothing anew', async () => {
+  test('handles early events after its first step, and starts nothing twice', async () => {
     const { driver, entries } = drive({
       leaveGossip: () => Promise.resolve(null),
       stopEtcd: () => Promise.resolve(null),
@@ -150,7 +150,7 @@ describe('the driver', () => {
     });
   });
 
-  test('aborts an effect when its state is left, and drops what it says afterwards', async () => {
+  test('aborts an effect when its state is left, and drops its late result', async () => {
     let abandon: AbortSignal | undefined;
     let finish: (written: ReturnType<typeof identity>) => void = () => undefined;
     const { driver, entries } = drive({

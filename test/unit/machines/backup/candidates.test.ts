@@ -21,42 +21,49 @@ test('an intact snapshot of the cluster’s lineage is a candidate, and the reas
   const answer = ask([sound]);
   expect(answer.candidates).toEqual([sound]);
   expect(answer.passedOver).toEqual([]);
-  expect(answer.reasons.get(sound.id)).toBe('It is of lineage oak, the last one in the store.');
+  expect(answer.reasons.get(sound.id)).toBe(
+    'It belongs to lineage oak, the latest in the backup store.',
+  );
 });
 
 const stored = { sizeBytes: 8, sha256: 'a'.repeat(64) };
 const cases: [string, EntryGiven, string][] = [
-  ['empty in the store', { storedBytes: 0 }, 'It has 0 bytes in the store, and had 4 when taken.'],
+  [
+    'empty in the store',
+    { storedBytes: 0 },
+    'Its size in the backup store is 0 bytes, but 4 bytes were uploaded.',
+  ],
   [
     'empty from the beginning',
     { content: { sizeBytes: 0, sha256: 'b'.repeat(64) } },
     'It is empty.',
   ],
-  ['truncated', { stored, storedBytes: 5 }, 'It has 5 bytes in the store, and had 8 when taken.'],
+  [
+    'truncated',
+    { stored, storedBytes: 5 },
+    'Its size in the backup store is 5 bytes, but 8 bytes were uploaded.',
+  ],
   [
     'shown to be bad',
     { proof: buildProof('failed') },
-    'Its proof failed at 2026-11-21T10:10:00Z: The hashes differ.',
+    'Its restore test failed at 2026-11-21T10:10:00Z: The hashes differ.',
   ],
   [
     'of a newer minor etcd',
     { etcdVersion: '3.7.0' },
-    'It is of etcd 3.7.0, newer than the 3.6.14 that is here.',
+    'It was written by etcd 3.7.0, which is newer than the installed etcd 3.6.14.',
   ],
   [
     'of a newer major etcd',
     { etcdVersion: '4.0.0' },
-    'It is of etcd 4.0.0, newer than the 3.6.14 that is here.',
+    'It was written by etcd 4.0.0, which is newer than the installed etcd 3.6.14.',
   ],
-  [
-    'of an unknown etcd',
-    { etcdVersion: '' },
-    'It does not say of which etcd it is: "" is no version.',
-  ],
+  ['of an unknown etcd', { etcdVersion: '' }, 'Its recorded etcd version "" is invalid.'],
   [
     'encrypted, with no key at hand',
     { encryptionKeyId: 'k1' },
-    'It needs the encryption key k1 (none was given): pass that key with --snapshot-decryption-key-file.',
+    'It needs the encryption key k1 (no key is configured). Pass that key with ' +
+      '--snapshot-decryption-key-file.',
   ],
 ];
 
@@ -96,7 +103,10 @@ describe('the etcd version', () => {
   test('of the installed binary must be known', () => {
     const { candidates, passedOver } = ask([sound], { etcdVersion: 'unknown' });
     expect(candidates).toEqual([]);
-    expect(passedOver[0]?.sentence).toBe('It is of etcd 3.6.14, and "unknown" here is no version.');
+    expect(passedOver[0]?.sentence).toBe(
+      'It was written by etcd 3.6.14, and the installed etcd reports the invalid version ' +
+        '"unknown".',
+    );
   });
 
   test('2.x cannot be restored', () => {
@@ -104,7 +114,10 @@ describe('the etcd version', () => {
     const { candidates, passedOver } = ask([old, etcdManagerEntry]);
     expect(candidates).toEqual([etcdManagerEntry]);
     expect(passedOver).toEqual([
-      { id: '2018', sentence: 'It is of etcd 2.2.1, whose data etcd 3 cannot restore.' },
+      {
+        id: '2018',
+        sentence: 'It was written by etcd 2.2.1, and etcd 3 cannot restore that format.',
+      },
     ]);
   });
 
@@ -120,7 +133,8 @@ test('an encrypted snapshot is a candidate only if its key is available', () => 
     {
       id: entry.id,
       sentence:
-        'It needs the encryption key k1 (given: k0, k2): pass that key with --snapshot-decryption-key-file.',
+        'It needs the encryption key k1 (configured keys: k0, k2). Pass that key with ' +
+        '--snapshot-decryption-key-file.',
     },
   ]);
 });
@@ -131,7 +145,10 @@ test('skips snapshots of other lineages and says why', () => {
   expect(candidates).toEqual([sound]);
   expect(ambiguous).toBeNull();
   expect(passedOver).toEqual([
-    { id: other.id, sentence: 'It is of lineage fir, which oak does not descend from.' },
+    {
+      id: other.id,
+      sentence: 'It belongs to lineage fir, which is not an ancestor of lineage oak.',
+    },
   ]);
 });
 
@@ -156,7 +173,7 @@ describe('a snapshot that cannot be read', () => {
 
   test.each([
     ['by its revision', { revision: 101, takenAtMs: NOW_MS - 1000 }],
-    ['by its time', { revision: 99, takenAtMs: NOW_MS + 1000 }],
+    ['by its timestamp', { revision: 99, takenAtMs: NOW_MS + 1000 }],
   ])('is in doubt when it may be newer %s', (_, given) => {
     const one = unknown(given);
     expect(doubts(one)).toEqual([one]);

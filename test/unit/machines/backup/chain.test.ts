@@ -24,18 +24,18 @@ function segment(text: string): Segment {
 
 test.each([
   ['nothing', [], [], 10, []],
-  ['one after the other', ['16b-20c', '11a-15b'], ['11a-15b', '16b-20c'], 20, []],
+  ['consecutive segments', ['16b-20c', '11a-15b'], ['11a-15b', '16b-20c'], 20, []],
   [
-    'the fewest of several ways',
+    'the path with the fewest segments',
     ['11a-12x', '13x-15b', '11a-15b', '16b-16c'],
     ['11a-15b', '16b-16c'],
     16,
     [],
   ],
   ['a gap', ['11a-12b', '16d-17e', '18e-19f'], ['11a-12b'], 12, ['missing 13-15']],
-  ['no beginning', ['13b-14c'], [], 10, ['missing 11-12']],
-  ['one of another chain', ['11a-12b', '12x-14y'], ['11a-12b'], 12, ['foreign 12-14']],
-  ['another beginning', ['11x-12b'], [], 10, ['foreign 11-12']],
+  ['a missing first segment', ['13b-14c'], [], 10, ['missing 11-12']],
+  ['a segment of another change log', ['11a-12b', '12x-14y'], ['11a-12b'], 12, ['foreign 12-14']],
+  ['a first segment of another change log', ['11x-12b'], [], 10, ['foreign 11-12']],
   [
     'two histories',
     ['11a-12b', '13b-14c', '13b-14d', '15d-16e'],

@@ -102,7 +102,7 @@ describe('continuous backup', () => {
     const mate = peer('b', { status: 'running', lineage: 'l1' });
     const run = wrote(followed(), 950).send({ type: 'gossip.changed', atMs: 0, peers: [mate] });
     expect(run.state).toContain('changes.idle');
-    expect(changesWarning(run.snapshot.context)).toContain('the e2d of b is too old');
+    expect(changesWarning(run.snapshot.context)).toContain('e2d on b is too old');
     run.elapse('snapshotPause').done('takeSnapshot', { ...taken, id: 's2', revision: 950 });
     run.send({ type: 'gossip.changed', atMs: 0, peers: [{ ...mate, readsChanges: true }] });
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });

@@ -78,7 +78,7 @@ describe('when the cluster’s lineage is unknown', () => {
     ['unrelated lineages', [oak1, fir], ['fir', 'oak']],
     ['lineages whose link is lost', [oak1, ash], ['ash', 'oak']],
     [
-      'a circle',
+      'a cycle',
       [
         take({ lineage: 'a', revision: 1, from: ['b', 1] }),
         take({ lineage: 'b', revision: 1, from: ['a', 1] }),
@@ -86,7 +86,7 @@ describe('when the cluster’s lineage is unknown', () => {
       ['a', 'b'],
     ],
     [
-      'a circle beside a chain',
+      'a cycle next to a chain',
       [
         take({ lineage: 'a', revision: 1, from: ['b', 1] }),
         take({ lineage: 'b', revision: 1, from: ['a', 1] }),
@@ -95,7 +95,7 @@ describe('when the cluster’s lineage is unknown', () => {
       ['a', 'b', 'oak'],
     ],
     [
-      'a cluster that lived on beside its restored copy, whatever the clocks say',
+      'a cluster that kept running alongside its restored copy, regardless of timestamps',
       [oak1, oak2, take({ lineage: 'oak', revision: 21, hour: -9 }), elm],
       ['elm', 'oak'],
     ],
@@ -227,11 +227,15 @@ test('gives the reason why each snapshot is or is not a candidate', () => {
   ]);
   expect(new Map(told as [SnapshotEntry, string][])).toEqual(
     new Map<SnapshotEntry, string>([
-      [elm, "It is of lineage elm, this cluster's own."],
-      [oak1, 'It is of lineage oak, which elm was restored from at revision 20.'],
-      [oakLost, 'It is of lineage oak, from after the point that its successor was restored from.'],
-      [yew, 'It is of lineage yew, which elm does not descend from.'],
-      [singleEntry, 'It does not tell its lineage, and others in the store do.'],
+      [elm, "It belongs to this cluster's lineage elm."],
+      [oak1, 'It belongs to lineage oak, from which lineage elm was restored at revision 20.'],
+      [
+        oakLost,
+        'It belongs to lineage oak, but is newer than the point from which the next lineage ' +
+          'was restored.',
+      ],
+      [yew, 'It belongs to lineage yew, which is not an ancestor of lineage elm.'],
+      [singleEntry, 'It has no recorded lineage, unlike other snapshots in the backup store.'],
     ]),
   );
 });

@@ -141,8 +141,8 @@ describe('snapshots', () => {
   });
 
   test.each<[string, Partial<Peer>]>([
-    ['the node beside the leader', {}],
-    ['that one, and one of a smaller name,', { name: 'A', hasNoStore: true }],
+    ['the leader’s node', {}],
+    ['the leader’s node, like a node with a smaller name,', { name: 'A', hasNoStore: true }],
   ])('are taken by a standby when %s has no backup store', (_, of) => {
     const run = follower();
     run.send(known({ ...running('b'), hasNoStore: true }, { ...running('c'), ...of }));
@@ -287,10 +287,10 @@ describe('restore tests', () => {
   });
 
   test.each([
-    ['was never made', null, 's1', 'proof.proving'],
+    ['never ran', null, 's1', 'proof.proving'],
     ['is too old', 86_400_000, 's1', 'proof.proving'],
     ['is recent', 86_399_999, 's1', 'proof.waiting'],
-    ['was never made, and there is no snapshot', null, null, 'proof.waiting'],
+    ['never ran, and there is no snapshot', null, null, 'proof.waiting'],
   ])('run or wait when the last test %s', (_, ageMs, newestId, state) => {
     expect(looking().done('readProofs', proofs(ageMs, newestId)).state).toContain(state);
   });

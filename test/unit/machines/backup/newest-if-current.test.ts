@@ -14,9 +14,9 @@ describe('the newest snapshot', () => {
 
   test.each([
     ['keys were written', { revision: revision + 1, raftIndex: raftIndex + 1 }],
-    ['a user was revoked, which raises no revision', { raftIndex: raftIndex + 1 }],
+    ['a user was revoked, which does not change the revision', { raftIndex: raftIndex + 1 }],
     ['snapshots are encrypted with another key', { encryptionKeyId: '0123456789abcdef' }],
-    ['the cluster was rolled back and wrote on', { raftTerm: raftTerm + 1 }],
+    ['the cluster was rolled back and kept writing', { raftTerm: raftTerm + 1 }],
     [
       'another member joined',
       { members: [{ id: 'x', name: 'x', peerUrls: [], clientUrls: [], learner: false }] },
@@ -26,8 +26,8 @@ describe('the newest snapshot', () => {
   });
 
   test.each([
-    ['is cut short in the store', { storedBytes: 1 }],
-    ['failed its proof', { proof: buildProof('failed') }],
+    ['is truncated in the backup store', { storedBytes: 1 }],
+    ['failed its restore test', { proof: buildProof('failed') }],
   ])('is not current if it %s', (_, given) => {
     const newest = buildEntry({ revision: 100, ...given }) as E2dEntry;
     expect(newestIfCurrent({ newest }, then)).toBeNull();

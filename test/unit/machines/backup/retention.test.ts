@@ -67,17 +67,18 @@ test('the tiers keep everything, then the first of each hour, then the first of 
     at('2026-11-13T10:10:00Z'),
   ];
   expect(fates(entries)).toMatchObject({
-    '2026-11-21T10:30:00Z': 'keep: It is the newest of its lineage.',
-    '2026-11-21T09:30:00Z': 'keep: All of the last 1 h are kept.',
-    '2026-11-21T09:20:00Z': 'keep: Only its date says that it is older than 1 h.',
-    '2026-11-21T09:19:00Z': 'drop: It is not the first of its hour (2026-11-21 09 h UTC).',
+    '2026-11-21T10:30:00Z': 'keep: Newest snapshot of its lineage.',
+    '2026-11-21T09:30:00Z': 'keep: All snapshots of the last 1 h are kept.',
+    '2026-11-21T09:20:00Z':
+      'keep: Its timestamp is older than 1 h, but newer snapshots do not confirm that age yet.',
+    '2026-11-21T09:19:00Z': 'drop: Not the first snapshot of its hour (2026-11-21 09:00 UTC).',
     '2026-11-21T09:05:00Z':
-      'keep: It is the first of its hour (2026-11-21 09 h UTC), kept for 7 d.',
-    '2026-11-13T10:40:00Z': 'drop: It is not the first of its hour (2026-11-13 10 h UTC).',
-    '2026-11-13T10:10:00Z': 'drop: It is not the first of its day (2026-11-13 UTC).',
-    '2026-11-13T00:10:00Z': 'keep: It is the first of its day (2026-11-13 UTC), kept for 365 d.',
-    '2025-11-22T00:10:00Z': 'keep: It is the first of its day (2025-11-22 UTC), kept for 365 d.',
-    '2025-11-20T00:10:00Z': 'drop: It is older than 365 d.',
+      'keep: First snapshot of its hour (2026-11-21 09:00 UTC), kept for 7 d.',
+    '2026-11-13T10:40:00Z': 'drop: Not the first snapshot of its hour (2026-11-13 10:00 UTC).',
+    '2026-11-13T10:10:00Z': 'drop: Not the first snapshot of its day (2026-11-13 UTC).',
+    '2026-11-13T00:10:00Z': 'keep: First snapshot of its day (2026-11-13 UTC), kept for 365 d.',
+    '2025-11-22T00:10:00Z': 'keep: First snapshot of its day (2025-11-22 UTC), kept for 365 d.',
+    '2025-11-20T00:10:00Z': 'drop: Older than 365 d.',
   });
 });
 
@@ -89,11 +90,11 @@ test('a count keeps the newest of those that the tiers keep', () => {
     at('2026-11-21T08:10:00Z'),
   ];
   expect(fates(entries, { policy: { ...usualPolicy, allMs: 0, count: 2 } })).toEqual({
-    '2026-11-21T10:25:00Z': 'keep: It is the newest of its lineage.',
-    '2026-11-21T09:20:00Z': 'drop: It is not the first of its hour (2026-11-21 09 h UTC).',
+    '2026-11-21T10:25:00Z': 'keep: Newest snapshot of its lineage.',
+    '2026-11-21T09:20:00Z': 'drop: Not the first snapshot of its hour (2026-11-21 09:00 UTC).',
     '2026-11-21T09:10:00Z':
-      'keep: It is the first of its hour (2026-11-21 09 h UTC), kept for 7 d.',
-    '2026-11-21T08:10:00Z': 'drop: There are 2 newer ones, and no more than that are kept.',
+      'keep: First snapshot of its hour (2026-11-21 09:00 UTC), kept for 7 d.',
+    '2026-11-21T08:10:00Z': 'drop: Only the newest 2 snapshots are kept.',
   });
 });
 
@@ -110,21 +111,20 @@ test('always keeps the newest, and the newest intact, restore-tested and verifie
   ];
   const given = { policy: nothing, newestVerifiedId: entries[5]?.id ?? null, force: true };
   expect(fates(entries, given)).toEqual({
-    '2026-11-21T05:00:00Z': 'keep: It is the newest of its lineage.',
-    '2026-11-21T04:00:00Z':
-      'keep: It is the newest of its lineage that nothing is known to be wrong with.',
-    '2026-11-21T03:00:00Z': 'drop: It is older than 0 s.',
-    '2026-11-21T02:00:00Z': 'keep: It is the newest of its lineage that was proven.',
-    '2026-11-21T01:00:00Z': 'drop: It is older than 0 s.',
-    '2026-11-21T00:00:00Z': 'keep: It is the newest of its lineage that was verified.',
+    '2026-11-21T05:00:00Z': 'keep: Newest snapshot of its lineage.',
+    '2026-11-21T04:00:00Z': 'keep: Newest snapshot of its lineage without a known defect.',
+    '2026-11-21T03:00:00Z': 'drop: Older than 0 s.',
+    '2026-11-21T02:00:00Z': 'keep: Newest restore-tested snapshot of its lineage.',
+    '2026-11-21T01:00:00Z': 'drop: Older than 0 s.',
+    '2026-11-21T00:00:00Z': 'keep: Newest verified snapshot of its lineage.',
   });
 });
 
 test('the newest snapshot is the one written last, not the one with the latest timestamp', () => {
   const entries = [at('2026-11-21T05:00:00Z', { revision: 1 }), at('2026-11-20T05:00:00Z')];
   expect(fates(entries, { policy: nothing })).toMatchObject({
-    '2026-11-20T05:00:00Z': 'keep: It is the newest of its lineage.',
-    '2026-11-21T05:00:00Z': 'drop: It is older than 0 s.',
+    '2026-11-20T05:00:00Z': 'keep: Newest snapshot of its lineage.',
+    '2026-11-21T05:00:00Z': 'drop: Older than 0 s.',
   });
 });
 
@@ -169,7 +169,7 @@ describe('one wrong clock', () => {
     });
   });
 
-  test('and another one, off by another time, cost a day at most', () => {
+  test('together with a second wrong clock costs one day at most', () => {
     const off = buildEntry({ takenAtMs: NOW_MS + 400 * DAY_MS, revision: 901 });
     const entries = [off, ...every(HOUR_MS, 72)];
     const nowMs = NOW_MS + 900 * DAY_MS;
@@ -213,14 +213,14 @@ test('a long period without writes does not age snapshots', () => {
   expect(verdicts.filter(({ keep }) => !keep)).toEqual([]);
 });
 
-test('a cluster that was rolled back keeps the newest, and the last one from before', () => {
+test('a rolled-back cluster keeps the newest snapshot and the last one from before', () => {
   const earlier = at('2026-11-21T04:00:00Z', { revision: 800, raftTerm: 7 });
   const abandoned = at('2026-11-21T05:00:00Z', { revision: 900, raftTerm: 7 });
   const goesOn = at('2026-11-21T06:00:00Z', { revision: 500, raftTerm: 3, ordinal: 1 });
   expect(fates([earlier, abandoned, goesOn], { policy: nothing })).toMatchObject({
-    '2026-11-21T06:00:00Z': 'keep: It is the newest of its lineage.',
-    '2026-11-21T05:00:00Z': 'keep: It is the last one from before the cluster was rolled back.',
-    '2026-11-21T04:00:00Z': 'drop: It is older than 0 s.',
+    '2026-11-21T06:00:00Z': 'keep: Newest snapshot of its lineage.',
+    '2026-11-21T05:00:00Z': 'keep: Last snapshot before a rollback.',
+    '2026-11-21T04:00:00Z': 'drop: Older than 0 s.',
   });
 });
 
@@ -256,13 +256,11 @@ describe('a policy change that would prune most of the retained snapshots', () =
   test('is refused, and all snapshots are kept', () => {
     const { verdicts, refusal } = plan(every10Minutes(6), { policy: nothing });
     expect(refusal).toBe(
-      'Nothing is removed (S6): 5 of the 6 snapshots of lineage oak would go that the policy ' +
-        'under which they were taken still keeps.',
+      'Nothing is pruned (S6). The current policy would delete 5 of the 6 snapshots of ' +
+        'lineage oak earlier than the policy under which they were taken.',
     );
     expect(verdicts.every(({ keep }) => keep)).toBe(true);
-    expect(verdicts[5]?.reason).toBe(
-      'It stays because the plan is refused; else: It is older than 0 s.',
-    );
+    expect(verdicts[5]?.reason).toBe('Kept only because pruning was refused. Older than 0 s.');
   });
 
   test('is applied when an operator forces it', () => {

@@ -125,10 +125,10 @@ describe('a CA rotation', () => {
 describe('a restart to load new CAs', () => {
   test.each<[string, () => ChartRun]>([
     [
-      'nobody knows what etcd trusts',
+      'the CAs that etcd trusts are unknown',
       () => settledVoter().send(read({ inFiles: 'y', inEtcd: null })),
     ],
-    ['etcd trusts what the files say', () => settledVoter().send(read())],
+    ['etcd already trusts the CAs in the files', () => settledVoter().send(read())],
     [
       'there is no quorum',
       () =>
@@ -147,7 +147,7 @@ describe('a restart to load new CAs', () => {
     expect(run().running).not.toContain('takeTurn');
   });
 
-  test('is asked for through our own etcd, and begins when it is our turn', () => {
+  test('is requested through the local etcd, and starts once the lock is granted', () => {
     const run = settledVoter().send(changed);
     expect(run.input('takeTurn')).toMatchObject({ endpoints: ['http://a:2379'] });
     expect(stateOf(run, 'etcd')).toEqual({ up: 'healthy' });
@@ -182,7 +182,7 @@ describe('a restart to load new CAs', () => {
     expect(run.context.restart.turn).toBeNull();
   });
 
-  test('ends once etcd has quorum again, and not before it was asked', () => {
+  test('ends only after a probe shows that etcd has quorum again', () => {
     const run = startedAnew();
     expect(run.context.pid).toBe(8);
     expect(stateOf(run, 'certificates')).toBe('restarting');
@@ -208,7 +208,7 @@ describe('a restart to load new CAs', () => {
     expect(announcementOf(run.snapshot).log).toMatchObject({ index: 1_000, revision: 900 });
   });
 
-  test('S16: does not take the etcd that it stopped for one that runs', () => {
+  test('S16: does not treat the stopped etcd as running', () => {
     const run = itsTurn().elapse('handOverDeadline').done('stopEtcd', null, 'endBeforeRestart');
     run.fails('launchEtcd').elapse('restartBackoff');
     expect(run.running).toContain('launchEtcd');

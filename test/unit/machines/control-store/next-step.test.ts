@@ -30,38 +30,38 @@ const command: ControlCommand = {
 
 describe('a cluster spec', () => {
   test.each<[string, ClusterSpec | null, ClusterSpec | null, ClusterSpec, object | null]>([
-    ['that says what the cluster is', spec(), spec(), spec(3, ''), null],
+    ['that matches the cluster needs no step', spec(), spec(), spec(3, ''), null],
     [
-      'that changed is an order',
+      'that changed is a request',
       spec(5),
       spec(),
       spec(),
       { kind: 'order', wanted: { memberCount: 5 } },
     ],
     [
-      'that changed in one thing leaves the other to the cluster',
+      'that changed in one field requests only that field',
       spec(3, '3.6.14'),
       spec(),
       spec(5),
       { kind: 'order', wanted: { etcdVersion: '3.6.14' } },
     ],
     [
-      'follows the cluster',
+      'is updated when the cluster changes',
       spec(),
       spec(),
       spec(5, '3.6.14'),
       { kind: 'write', spec: spec(5, '3.6.14') },
     ],
-    ['that is lost is written anew', null, spec(), spec(), { kind: 'write', spec: spec() }],
+    ['that is missing is written again', null, spec(), spec(), { kind: 'write', spec: spec() }],
     [
-      'is remembered once both say the same',
+      'is remembered once it matches the cluster',
       spec(5),
       spec(),
       spec(5),
       { kind: 'agree', spec: spec(5) },
     ],
     [
-      'of kops without a version says nothing of it',
+      'from kops without a version requests no version',
       spec(3, ''),
       spec(3, ''),
       spec(3, '3.6.14'),
@@ -73,16 +73,26 @@ describe('a cluster spec', () => {
   });
 
   test.each<[string, ClusterSpec | 'unreadable', ClusterSpec | null, RegExp]>([
-    ['is no order where the cluster changed, too', spec(7), spec(5), /7 members .* 3 members/],
     [
-      'is no order before both have ever said the same',
+      'is not a request if the cluster has changed too',
+      spec(7),
+      spec(5),
+      /file \(7 members.* cluster \(3 members/,
+    ],
+    [
+      'is not a request until it has matched the cluster once',
       spec(5),
       null,
-      /5 members of etcd 3.5.7, and/,
+      /\(5 members, etcd 3.5.7\) and/,
     ],
-    ['of an even size is refused', spec(4), spec(), /a cluster has 1, 3, 5 or 7/],
-    ['of a version that does not exist is refused', spec(3, '9.9.9'), spec(), /no version such as/],
-    ['that is damaged is none', 'unreadable', spec(), /damaged/],
+    ['with an even size is refused', spec(4), spec(), /the size must be 1, 3, 5 or 7/],
+    [
+      'with a version that does not exist is refused',
+      spec(3, '9.9.9'),
+      spec(),
+      /not a full version such as/,
+    ],
+    ['that is damaged is refused', 'unreadable', spec(), /damaged/],
   ])('%s', (_, file, agreed, problem) => {
     expect(judged({ spec: file }, { agreed })).toEqual({
       step: null,
@@ -111,8 +121,8 @@ test.each<[string | null | undefined, object | null]>([
 });
 
 test.each([
-  ['elm', /for another cluster, of lineage elm: give this one a store of its own/],
-  ['unreadable', /does not tell for which cluster/],
+  ['elm', /another cluster \(lineage elm\)\. Give this cluster its own backup store/],
+  ['unreadable', /does not name a valid cluster/],
 ])('control files owned by %s are ignored and left unchanged (S25)', (owner, problem) => {
   const others = judged({ owner, spec: spec(1), isMarkedCreated: false, commands: [command] });
   expect(others).toEqual({ step: null, problem: expect.stringMatching(problem) });
@@ -141,7 +151,9 @@ describe('a restore command', () => {
 
   test('is refused unless it names the running lineage that it discards (S2)', () => {
     const { step } = judged({ commands: [command, given] });
-    const why = expect.stringContaining('would lose what lineage oak has written since');
+    const why = expect.stringContaining(
+      'would discard the writes of lineage oak since that backup',
+    );
     expect(step).toEqual({ kind: 'refuse', command, why });
   });
 

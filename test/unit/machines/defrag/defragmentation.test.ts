@@ -12,11 +12,11 @@ import { member, status } from '../../../support/builders.ts';
 const megabyte = 1_000_000;
 
 test.each([
-  ['little of a large one is free', 1_000, 600, false],
-  ['half of a large one is free', 1_000, 500, true],
-  ['most of a small one is free', 100, 1, false],
-  ['just as much is free as is worth it', 101, 1, false],
-  ['a little more is free than that', 102, 1, true],
+  ['less than half of a large database is free', 1_000, 600, false],
+  ['half of a large database is free', 1_000, 500, true],
+  ['most of a small database is free', 100, 1, false],
+  ['the free space equals the minimum gain', 101, 1, false],
+  ['the free space just exceeds the minimum gain', 102, 1, true],
 ])('decides whether a database is fragmented: %s', (_, size, inUse, isIt) => {
   const use = { sizeBytes: size * megabyte, inUseBytes: inUse * megabyte };
   expect(isFragmented(use)).toBe(isIt);

@@ -52,19 +52,19 @@ test('the steward measures free space and then defragments', () => {
 describe('defragmentation is not considered', () => {
   const paused = { by: 'ann', why: 'racks', untilMs: null };
   test.each<[string, () => ChartRun]>([
-    ['while little is free', () => fragmented({ size: { ...free, dbSizeInUseBytes: 8e8 } })],
-    ['where it is switched off', () => fragmented({ maxStallMs: 0 })],
-    ['beside another steward', () => fragmented({ leaderId: 'mb' })],
+    ['while little space is free', () => fragmented({ size: { ...free, dbSizeInUseBytes: 8e8 } })],
+    ['if it is disabled', () => fragmented({ maxStallMs: 0 })],
+    ['while another node is responsible for the cluster', () => fragmented({ leaderId: 'mb' })],
     [
       'while there is a learner',
       () => fragmented({ of: [...members, member('d', { learner: true })] }),
     ],
-    ['before the cluster has the size that was ordered', () => fragmented({}, { wantedSize: 5 })],
+    ['before the cluster has its desired size', () => fragmented({}, { wantedSize: 5 })],
     [
-      'before every etcd has the settings that were ordered',
+      'before every etcd has the desired settings',
       () => fragmented({}, { wantedSettings: { flags: { 'max-txn-ops': '256' } } }),
     ],
-    ['while a member does not answer', () => fragmented({ of: [...members, member('d')] })],
+    ['while a member is unreachable', () => fragmented({ of: [...members, member('d')] })],
   ])('%s', (_, begin) => {
     expect(begin().running).not.toContain('weighDefragmentation');
   });
@@ -88,13 +88,17 @@ describe('defragmentation backs off', () => {
   const failed = { kind: 'failed', fault: { code: 'deadline', message: 'too late' } } as const;
   const refusal = { rule: 'S14', sentence: 'not now' } as const;
   test.each<[string, DefragmentationOutcome, number]>([
-    ['nothing was gained', { members: [vain] }, 3_600_000],
-    ['nobody was left', { members: [] }, 3_600_000],
+    ['no space was freed', { members: [vain] }, 3_600_000],
+    ['no member needed it', { members: [] }, 3_600_000],
     ['a request timed out', { members: [], obstacle: failed }, 300_000],
-    ['nothing was gained before a timeout', { members: [vain], obstacle: failed }, 3_600_000],
+    ['no space was freed before a timeout', { members: [vain], obstacle: failed }, 3_600_000],
     ['etcd failed midway', { members: [], obstacle: { ...failed, wasUnderWay: true } }, 3_600_000],
-    ['another node works', { members: [], obstacle: { kind: 'busy', holder: 'b' } }, 300_000],
-    ['a rule forbade it', { members: [], obstacle: { kind: 'refused', refusal } }, 300_000],
+    [
+      'another node held the lock',
+      { members: [], obstacle: { kind: 'busy', holder: 'b' } },
+      300_000,
+    ],
+    ['a rule refused it', { members: [], obstacle: { kind: 'refused', refusal } }, 300_000],
   ])('after a run in which %s', (_, outcome, pauseMs) => {
     const run = fragmented().done('weighDefragmentation', [database]).done('defragment', outcome);
     expect(run.delayOf('defragmentationPause')).toBe(pauseMs);

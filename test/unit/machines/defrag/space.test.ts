@@ -41,8 +41,11 @@ test('a database full of live data waits for an operator', () => {
 });
 
 test.each([
-  ['that is gone, and kept until another takes its place', []],
-  ['whose etcd alone does not start', [peer('c', { status: 'starting', data: 'readable' })]],
+  ['that is down, and kept until it can be replaced', []],
+  [
+    'whose e2d runs but whose etcd does not start',
+    [peer('c', { status: 'starting', data: 'readable' })],
+  ],
 ])('stops waiting for a member %s', (_, others) => {
   const b = peer('b', { status: 'running', unreachable: ['mc'] });
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers: [b, ...others] });
@@ -102,9 +105,9 @@ describe('S2: clients blocked by a restore', () => {
   const plan = { id: 'p1', stage: 'acknowledged' } as const;
   test.each<[string, Partial<Peer>]>([
     ['restores', { status: 'restoring' }],
-    ['restores, and is silent', { status: 'restoring', liveness: 'suspect' }],
+    ['is restoring and suspected in gossip', { status: 'restoring', liveness: 'suspect' }],
     ['is bound by a plan', { plan }],
-  ])('stay out while another node %s', (_, change) => {
+  ])('stay blocked while another node %s', (_, change) => {
     const run = shutOut(peer('b', { ...mate, ...change }), peer('c', mate));
     expect(run.state).toContain('space.enough');
     run.send({ type: 'gossip.changed', atMs: 1, peers: [peer('b', mate), peer('c', mate)] });

@@ -15,19 +15,29 @@ describe('members that the cluster has kept writing without', () => {
   const before = { index: 10, missing: [{ voter: c, looks: 10 }], without: [] };
   const now = { index: 11, voters, running: [a, b] };
   test.each([
-    ['one that is missing for longer', now, before, [c]],
-    ['nobody while nothing is written', { ...now, index: 10 }, before, []],
-    ['nobody who was away for a moment', now, { ...before, missing: [{ voter: c, looks: 9 }] }, []],
-    ['nobody before the first look', now, { ...before, index: 0 }, []],
-    ['one of before', { ...now, index: 10 }, { ...before, without: [c] }, [c]],
+    ['include a member that has been missing for a long time', now, before, [c]],
+    ['include no member while nothing is written', { ...now, index: 10 }, before, []],
     [
-      'one that was removed',
+      'exclude a member that was only briefly missing',
+      now,
+      { ...before, missing: [{ voter: c, looks: 9 }] },
+      [],
+    ],
+    ['include no member before the first probe', now, { ...before, index: 0 }, []],
+    [
+      'include a member that was recorded earlier',
+      { ...now, index: 10 },
+      { ...before, without: [c] },
+      [c],
+    ],
+    [
+      'include a member that was removed',
       { ...now, voters: voters.slice(0, 2) },
       { ...before, without: [c] },
       [c],
     ],
     [
-      'nobody who runs again',
+      'exclude a member that is running again',
       { ...now, running: [a, b, 'http://c:2380'] },
       { ...before, without: [c] },
       [],

@@ -19,28 +19,33 @@ const nameless = cluster('c4', 'jkl', null);
 const known = { clusterId: 'c1', lineage: 'l1' };
 
 test.each<[string, Partial<Seeker>, readonly SeenCluster[], string]>([
-  ['a member knows its own', known, [other, ours], 'c1'],
-  ['a member prefers its own to what was made of a copy', known, [rebuilt, ours], 'c1'],
+  ['a member chooses its own cluster', known, [other, ours], 'c1'],
   [
-    'a member leaves its own for its successor',
+    'a member prefers its own cluster to one that was built from a copy',
+    known,
+    [rebuilt, ours],
+    'c1',
+  ],
+  [
+    'a member prefers the successor of its cluster',
     { ...known, successor: 'c2' },
     [ours, rebuilt],
     'c2',
   ],
-  ['a member follows what its cluster was rebuilt as', known, [other, rebuilt], 'c2'],
-  ['a member joins no stranger', known, [other], ''],
-  ['a new node belongs where its address is listed', {}, [other, large, ours], 'c1'],
-  ['a new node belongs to the cluster of its size', { peerUrl: 'http://n:1' }, [large, ours], 'c1'],
-  ['a new node may be told its size by the only one', { requiredSize: 7 }, [large], 'c5'],
+  ['a member chooses the cluster that was rebuilt from its own', known, [other, rebuilt], 'c2'],
+  ['a member does not join an unrelated cluster', known, [other], ''],
+  ['a new node chooses the cluster that lists its address', {}, [other, large, ours], 'c1'],
+  ['a new node chooses the cluster of its size', { peerUrl: 'http://n:1' }, [large, ours], 'c1'],
+  ['a new node chooses the only cluster, whatever its size', { requiredSize: 7 }, [large], 'c5'],
   [
-    'a new node cannot tell two of its size apart',
+    'a new node cannot choose between two clusters of its size',
     { peerUrl: 'http://n:1' },
     [ours, other],
     'c1 c3',
   ],
   ['a cluster without a record may be of any size', { peerUrl: '' }, [ours, nameless], 'c1 c4'],
   [
-    'two that list the same address are not told apart',
+    'a new node cannot choose between two clusters that list its address',
     {},
     [ours, { ...ours, clusterId: 'c8' }],
     'c1 c8',

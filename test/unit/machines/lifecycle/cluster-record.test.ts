@@ -14,7 +14,7 @@ const isForeign = (lineage: string, peers: Parameters<typeof isForeignRecord>[2]
   isForeignRecord({ lineage, requiredSize: 3 }, own, peers);
 
 describe('S22: whether a cluster record is foreign', () => {
-  test('it is where no member remembers it', () => {
+  test('it is foreign if no member remembers it', () => {
     expect(isForeign('l9', [])).toBe(true);
     expect(isForeign('l9', [like('b', 'l1'), like('c', 'l1')])).toBe(true);
     expect(isForeign('l1', [like('b', 'l1')])).toBe(false);
@@ -41,7 +41,7 @@ describe('S22: whether a cluster record is foreign', () => {
 describe('S22: whether a client wrote an old record back', () => {
   const known = { lineage: 'l1', edition: 7 };
 
-  test('it did where a later order is known', () => {
+  test('it is outdated if a later request is known', () => {
     expect(isOutdated({ lineage: 'l1', edition: 6 }, known)).toBe(true);
     expect(isOutdated({ lineage: 'l1' }, known)).toBe(true);
   });
@@ -72,7 +72,7 @@ describe('S22: the record that a voter adopts when it settles', () => {
     expect(settledRecord({ remembered: latest, standing }, ours, [])).toBe(latest);
   });
 
-  test('is the record of what its own cluster was restored as', () => {
+  test('is the record of the cluster that was restored from its own', () => {
     const standing = { ...other, parent };
     expect(settledRecord({ remembered, standing }, ours, [])).toBe(standing);
   });

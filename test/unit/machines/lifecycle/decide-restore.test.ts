@@ -243,7 +243,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act restart-existing S9',
   ],
   [
-    'a peer has us restore a lost cluster, and we have data',
+    'a peer proposes to restore a lost cluster, but this node has data',
     { data: readable, identity: known, peers: inviting },
     'act restart-existing S9',
   ],
@@ -253,7 +253,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act restart-existing S9',
   ],
   [
-    'bound to go back, and the coordinator is gone',
+    'bound by a rollback plan, and the coordinator is gone',
     { data: readable, identity: boundBack, peers: [{ ...coordinator, liveness: 'failed' }] },
     'act restart-existing S9',
   ],
@@ -282,7 +282,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act remove-dead-then-rejoin S2',
   ],
   [
-    'the same, while another one still follows the plan',
+    'the same, while another node still follows the plan',
     { data: readable, identity: gone, answer: serving, peers: [coordinator] },
     'act restart-existing S2',
   ],
@@ -346,7 +346,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act restart-existing S9',
   ],
   [
-    'the same, and it was restored once more meanwhile',
+    'the same, and the rival was restored again in the meantime',
     {
       data: readable,
       identity: { ...known, withstood: ['l2'] },
@@ -502,7 +502,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'wait S2',
   ],
   [
-    'a voter of the snapshot is none of the nodes here',
+    'a voter of the snapshot is not among the present nodes',
     { identity: known, peers: losers, store: 'snapshot', origin },
     'ask S2',
   ],
@@ -512,7 +512,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     `${restores} S4`,
   ],
   [
-    'new machines, and no voter of the snapshot is here',
+    'new machines, and no voter of the snapshot is present',
     { peers: founders, store: 'snapshot', origin: elsewhere },
     'ask S2',
   ],
@@ -522,7 +522,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     `${restores} S4`,
   ],
   [
-    'the same, and others are missed than those who got no more time',
+    'the same, and the missing members differ from those presumed lost',
     { peers: founders, store: 'snapshot', origin: elsewhere, membersPresumedLost: 'x' },
     'ask S2',
   ],
@@ -560,7 +560,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     `${restores} S4`,
   ],
   [
-    'a store that is empty for another node: each has a folder of its own',
+    'a backup store that is empty on another node: each has its own directory',
     {
       peers: [peer('b', { storeUrl: 'file:///store', storeIsEmpty: true }), peer('c')],
       store: 'snapshot',
@@ -720,9 +720,9 @@ describe('the restore decision', () => {
   });
 
   test.each([
-    ['remembers a voter that joined since the snapshot, and is not here', 90, 'ask S2'],
-    ['remembers less than the snapshot tells', 40, `${restores} S4`],
-    ['remembers another cluster, of which it was before', 90, `${restores} S4`, 'old-'],
+    ['remembers a missing voter that joined after the snapshot', 90, 'ask S2'],
+    ['remembers a member list that is older than the snapshot', 40, `${restores} S4`],
+    ['remembers the members of an earlier cluster', 90, `${restores} S4`, 'old-'],
   ])('S2: a machine has lost its disk and %s', (_, index, expected, before = '') => {
     const origin = {
       requiredSize: 3,
@@ -740,12 +740,12 @@ describe('the restore decision', () => {
   });
 
   test.each([
-    ['and was a member after it: the last ones are here', 51, {}, `${restores} S4`],
-    ['and was a member before it: others came in its place', 49, {}, 'ask S2'],
-    ['and has waited beside its cluster since', 51, { standsBy }, 'ask S2'],
-    ['and nobody knows how long it was a member', undefined, {}, 'ask S2'],
-    ['which is of a later cluster, with an index of its own', 51, { lineage: 'l0' }, 'ask S2'],
-    ['which is of an earlier cluster', 1, { lineage: 'l2', parent }, `${restores} S4`],
+    ['but was a member later, so the last members are present', 51, {}, `${restores} S4`],
+    ['but was a member earlier, and has been replaced', 49, {}, 'ask S2'],
+    ['and has been on standby for that cluster since', 51, { standsBy }, 'ask S2'],
+    ['and the end of its membership is unknown', undefined, {}, 'ask S2'],
+    ['which belongs to a later cluster with its own index', 51, { lineage: 'l0' }, 'ask S2'],
+    ['which belongs to an earlier cluster', 1, { lineage: 'l2', parent }, `${restores} S4`],
   ])('S2: this node is not a voter in the snapshot, %s', (_, index, more, expected) => {
     const voters = [member('d'), member('e'), member('f')];
     const lost = { memberId: 'ma', clusterId: 'c1', ...(index && { index }) };
@@ -761,7 +761,7 @@ describe('the restore decision', () => {
 
   test.each([
     ['without an order', snapshot, 'ask S2'],
-    ['on an order', { ...snapshot, isOrdered: true } as const, `${restores} S4`],
+    ['on an operator’s request', { ...snapshot, isOrdered: true } as const, `${restores} S4`],
   ])(
     'S2: a machine’s remembered voters are weighed against a proposal made %s',
     (_, proposed, expected) => {
@@ -784,9 +784,9 @@ describe('the restore decision', () => {
   );
 
   test.each([
-    ['had left before the snapshot, which has all that it has', 'd', 40, 'act S4'],
-    ['had left, but wrote more than the snapshot has', 'd', 60, 'wait S2'],
-    ['is one of the voters of the snapshot', 'c', 40, 'wait S2'],
+    ['left before the snapshot, which contains all its writes', 'd', 40, 'act S4'],
+    ['has left, but has writes that the snapshot lacks', 'd', 60, 'wait S2'],
+    ['is a voter in the snapshot', 'c', 40, 'wait S2'],
   ])('S2: another node has data and %s', (_, name, index, expected) => {
     const voters = [member('a'), member('b'), member('c')];
     const origin = { requiredSize: 3, lineage: 'l1', raftIndex: 50, voters };
@@ -815,10 +815,17 @@ describe('the restore decision', () => {
 
   test.each<[string, number, number, readonly Peer[], OperatorRestoreRequest | null, string]>([
     ['a cluster that had grown', 3, 5, founders, null, 'ask S4'],
-    ['the same, on an operator’s word', 3, 5, founders, approve, 'act S4'],
-    ['one that had shrunk', 5, 3, founders, null, 'ask S4'],
-    ['one that had shrunk, with a node missing', 5, 3, founders.slice(0, 1), null, 'wait S7'],
-    ['one that was restored to grow', 3, 1, founders, null, 'act S4'],
+    [
+      'a cluster that had grown, with an operator’s confirmation',
+      3,
+      5,
+      founders,
+      approve,
+      'act S4',
+    ],
+    ['a cluster that had shrunk', 5, 3, founders, null, 'ask S4'],
+    ['a cluster that had shrunk, with a node missing', 5, 3, founders.slice(0, 1), null, 'wait S7'],
+    ['a cluster that was restored in order to grow', 3, 1, founders, null, 'act S4'],
   ])(
     'S4: new nodes compare their size setting with the snapshot of %s',
     (_, own, reached, nodes, order, expected) => {
@@ -838,10 +845,10 @@ describe('the restore decision', () => {
   });
 
   test.each<[string, Partial<Peer>, string]>([
-    ['withstands that one', { withstands: true }, 'wait S15'],
-    ['did so, and is off', { withstands: true, liveness: 'failed' }, 'act S15'],
-    ['did so, and has given up its data', { withstands: true, data: 'lost' }, 'act S15'],
-    ['has the data that was given up for it', {}, 'act S15'],
+    ['resists that rival', { withstands: true }, 'wait S15'],
+    ['resisted it, but is down', { withstands: true, liveness: 'failed' }, 'act S15'],
+    ['resisted it, but has lost its data', { withstands: true, data: 'lost' }, 'act S15'],
+    ['has the data that the rival replaced', {}, 'act S15'],
   ])(
     'S15: a node with a lost disk decides whether to join a rival when a peer %s',
     (_, mate, expected) => {
@@ -874,7 +881,7 @@ describe('the restore decision', () => {
 
     test.each([
       ['new ones', identity('a'), founders],
-      ['ones that got the disks with the identities', known, losers],
+      ['ones that received the disks with the identity files', known, losers],
     ])(
       'but are different machines (%s), so the cloud is asked about the old ones',
       (_, own, peers) => {
@@ -903,7 +910,7 @@ describe('the restore decision', () => {
 
   test('S2: a missing member is listed by address, because its name may be reused', () => {
     const facts = { peers: founders, store: 'snapshot', origin: elsewhere } as const;
-    expect(decide(lifecycleFacts(facts)).reason).toContain(`but ${missed} of the cluster`);
+    expect(decide(lifecycleFacts(facts)).reason).toContain(`may still have data: ${missed}`);
   });
 
   test('moves data of the old lineage aside only if there is any', () => {

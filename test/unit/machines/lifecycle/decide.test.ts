@@ -67,14 +67,14 @@ const serving = (name: string, clusterId: string) =>
 const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   // The node has its own data.
   [
-    'data, cluster answers, own member in it',
+    'data, and the cluster lists this member',
     { data: readable, identity: known, answer: answers() },
     'act restart-existing S2',
   ],
   ['data, no cluster answers', { data: readable, identity: known }, 'act restart-existing S9'],
   ['data, unknown identity, no answer', { data: readable }, 'act restart-existing S9'],
   [
-    'data, and the store holds a snapshot',
+    'data, and the backup store has a snapshot',
     { data: readable, store: 'snapshot', peers: founders },
     'act restart-existing S9',
   ],
@@ -85,7 +85,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   ['data, all peers without data', { data: readable, peers: founders }, 'act restart-existing S9'],
   [
-    'an etcd of ours runs already',
+    'this node’s etcd is already running',
     { data: readable, identity: known, adoptedPid: 7, answer: withoutA },
     'act restart-existing S16',
   ],
@@ -123,7 +123,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act join S3 removed',
   ],
   [
-    'data, etcd said it was removed, nobody answers',
+    'data, etcd reported its removal, no cluster responds',
     { data: readable, identity: known, removedByCluster: true },
     'wait S1',
   ],
@@ -199,7 +199,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act restart-existing S9',
   ],
   [
-    'an older copy beside one that has more, and a better one',
+    'an older copy, a peer with more data, and a better copy',
     { data: older, identity: known, peers: [whole('b', 9), olderAt('c', 6)] },
     'wait S2',
   ],
@@ -239,7 +239,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'ask S2',
   ],
   [
-    'an older copy beside one that was away, and a lost disk that had the rest',
+    'an older copy, a lagging peer, and a lost disk that had the later writes',
     { data: older, identity: known, peers: [whole('b', 7), lostAt('c')] },
     'ask S2',
   ],
@@ -273,7 +273,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   // A spare node was restarted while the cluster is down.
   [
-    'all are here, and this node has waited beside a cluster',
+    'all nodes present, but this node was a standby for a cluster',
     {
       identity: identity('a', { standsBy: { clusterId: 'c1', names: ['x', 'y', 'z'] } }),
       peers: founders,
@@ -293,7 +293,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   }),
   // Machines remember another cluster, which may still have other members.
   [
-    'all are here and new, but two had a part in a cluster of three',
+    'all nodes present and empty, but two belonged to a cluster of three',
     { data: formerMember, peers: [peer('b', { wasMember: true }), peer('d')] },
     'ask S8',
   ],
@@ -310,7 +310,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   // Data that cannot be read.
   ['unreadable data, nobody answers', { data: unreadable }, 'wait S2'],
   [
-    'unreadable data, nobody answers, all peers blank',
+    'unreadable data, no cluster responds, all peers empty',
     { data: unreadable, peers: founders },
     'ask S2',
   ],
@@ -342,7 +342,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act remove-dead-then-rejoin S12',
   ],
   [
-    'no data, an entry has our address and answers',
+    'no data, and a reachable member has our address',
     { answer: answers({ answering: ['ma', 'mb'] }) },
     'ask S12',
   ],
@@ -353,7 +353,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'ask S7',
   ],
   [
-    'no data, no entry, all members there',
+    'no data, no entry, all members present',
     { answer: answers({ members: [member('b'), member('c'), member('d')] }) },
     'wait S11',
   ],
@@ -381,7 +381,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'wait S13',
   ],
   [
-    'S22: lost disk, and only a stranger’s cluster answers',
+    'S22: lost disk, and only an unrelated cluster responds',
     { identity: known, answer: answers({ clusterId: 'c2' }) },
     'wait S8',
   ],
@@ -397,7 +397,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   // The cluster has a different size. Its own record is authoritative.
   [
-    'S22: the answering cluster never had the size that this new node is for',
+    'S22: the reachable cluster never had the size that this new node expects',
     { answer: threeOthers({ requiredSize: 5, formerSizes: [1] }) },
     'ask S22',
   ],
@@ -415,7 +415,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act join S13',
   ],
   [
-    'S2: an older copy of before the cluster grew, alone, with the state dir of then',
+    'S2: a lone copy from before the cluster grew, with its old state directory',
     { data: { ...older, votersThen: 3 }, identity: { ...known, requiredSize: 1 } },
     'wait S2',
   ],
@@ -482,7 +482,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act restart-existing S9',
   ],
   [
-    'a peer that does not run wants another size',
+    'a peer that is not running wants another size',
     { peers: [peer('b', { requiredSize: 5 }), peer('c')] },
     'wait S7',
   ],
@@ -573,7 +573,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act restore-from-snapshot S4',
   ],
   [
-    'all nodes here, snapshot, policy manual',
+    'all nodes present, a snapshot, manual policy',
     { peers: founders, store: 'snapshot', restorePolicy: 'manual' },
     'ask S4',
   ],
@@ -674,20 +674,20 @@ describe('invariants over all combinations of facts', () => {
 
   test.each([
     ['was removed from the cluster', {}],
-    ['left the cluster by an operator’s order', { requiredSize: 3, wantedSize: 2 }],
-    ['left the cluster by an operator’s order', { leaving: [{ id: 'ma', name: 'a' }] }],
+    ['left the cluster at an operator’s request', { requiredSize: 3, wantedSize: 2 }],
+    ['left the cluster at an operator’s request', { leaving: [{ id: 'ma', name: 'a' }] }],
   ])('a node that is no longer a member reports that it %s', (how, size) => {
     const identity = { ...known, ...size };
     const { reason } = decide(lifecycleFacts({ data: readable, identity, answer: withoutA }));
-    expect(reason).toMatch(new RegExp(`^member ma ${how}[:;]`));
+    expect(reason).toMatch(new RegExp(`^member ma ${how}[.;]`));
   });
 
-  test('S2, S9: nothing is created or restored over data of our own', () => {
+  test('S2, S9: nothing is created or restored over this node’s data', () => {
     expect(creating.length).toBeGreaterThan(0);
     expect(creating.filter((facts) => facts.data.kind !== 'none')).toEqual([]);
   });
 
-  test('S2: nothing is created or restored beside data of others, unless a plan binds already', () => {
+  test('S2: nothing is created or restored while peers have data, unless a plan is binding', () => {
     const beside = creating.filter(
       (facts) =>
         facts.peers.some((other) => other.data === 'readable') && facts.identity.plan === null,
@@ -695,7 +695,7 @@ describe('invariants over all combinations of facts', () => {
     expect(beside).toEqual([]);
   });
 
-  test('S1: nothing is created while the store could not be read, unless a plan binds already', () => {
+  test('S1: nothing is created while the backup store is unknown, unless a plan is binding', () => {
     const unread = creating.filter(
       (facts) =>
         (facts.store === 'unread' || facts.store === 'unreadable') && facts.identity.plan === null,
@@ -726,7 +726,7 @@ describe('invariants over all combinations of facts', () => {
   });
 });
 
-test('S23: data of another etcd waits for the version that fits', () => {
+test('S23: data from another etcd version waits for a compatible version', () => {
   const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const own = { identity: known, data: { kind: 'readable', member: null } } as const;
   expect(decide(lifecycleFacts({ ...own, lastEtcdVersion: '3.5.30' }))).toMatchObject({
@@ -741,8 +741,8 @@ test('S23: data of another etcd waits for the version that fits', () => {
 test('the reason for replacing a member distinguishes damaged data from missing data', () => {
   const reasonOn = (data: LifecycleFacts['data']) =>
     decide(lifecycleFacts({ data, identity: known, answer: answers() })).reason;
-  expect(reasonOn(unreadable)).toContain('its data cannot be used (no log) and it does not answer');
-  expect(reasonOn({ kind: 'none' })).toContain('its data is not here and it does not answer');
+  expect(reasonOn(unreadable)).toContain('is unreachable, and its data is unusable (no log)');
+  expect(reasonOn({ kind: 'none' })).toContain('is unreachable, and its data is missing');
 });
 
 test('S12: a new node that inherits a member’s address does not replace it immediately', () => {
@@ -758,14 +758,14 @@ test('S12: a new node that inherits a member’s address does not replace it imm
   );
 });
 
-test('S2: who waits for data that is too little for a quorum says what goes on with it', () => {
+test('S2: a node that waits for too few data holders says how to recover', () => {
   const holder = peer('b', { data: 'readable', clusterId: 'c1' });
   const beside = (...peers: LifecycleFacts['peers']) => decide(lifecycleFacts({ peers }));
   const recoverOnB = { command: 'Run "e2d recover" on b.', remedies: [{ on: ['b'] }] };
   expect(beside(holder, peer('c', { data: 'lost' }))).toMatchObject(recoverOnB);
   const removed = peer('c', { data: 'readable', clusterId: 'c1', wasRemoved: true });
   expect(beside(holder, removed)).toMatchObject(recoverOnB);
-  expect(beside(holder).reason).toContain('this node waits for it');
+  expect(beside(holder).reason).toContain('Waiting for that cluster');
 });
 
 test.each([
@@ -821,20 +821,20 @@ describe('nodes that mix TLS and plain HTTP', () => {
   const options = '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key';
 
   test.each(['none', 'empty', 'snapshot'] as const)(
-    'S7: begin no cluster, and each says why (store: %s)',
+    'S7: create no cluster, and each reports why (store: %s)',
     (store) => {
       const secure = lifecycleFacts({ identity: own, peers: [overTls('b'), peer('c')], store });
       expect(decide(secure)).toMatchObject({
         kind: 'ask',
         rule: 'S7',
-        reason: 'c speaks plain HTTP, and this node HTTPS: they form no cluster together',
+        reason: 'c uses plain HTTP and this node uses HTTPS, so they cannot form a cluster',
         remedies: [{ action: 'enable-tls', on: ['c'], text: expect.stringContaining(options) }],
       });
       const plain = lifecycleFacts({ peers: [overTls('b'), overTls('c')], store });
       expect(decide(plain)).toMatchObject({
         kind: 'ask',
         rule: 'S7',
-        reason: 'b, c speak HTTPS, and this node plain HTTP: they form no cluster together',
+        reason: 'b, c use HTTPS and this node uses plain HTTP, so they cannot form a cluster',
         // A node prepared for the TLS migration already has all the TLS options.
         command: expect.stringMatching(/^Restart this node with .*--tls-migration=switch/),
       });
@@ -847,10 +847,10 @@ describe('nodes that mix TLS and plain HTTP', () => {
   });
 
   test.each<[string, Identity, readonly string[][]]>([
-    ['plain node beside TLS', identity('a'), [['https://b:2380'], ['https://c:2380']]],
-    ['node with TLS beside plain', own, [['http://b:2380'], ['http://c:2380']]],
+    ['plain HTTP node with TLS', identity('a'), [['https://b:2380'], ['https://c:2380']]],
+    ['TLS node with plain HTTP', own, [['http://b:2380'], ['http://c:2380']]],
     [
-      'node with TLS beside one that is not prepared',
+      'TLS node with partly prepared',
       own,
       [['http://b:2380', 'https://b:2380'], ['http://c:2380']],
     ],
@@ -880,8 +880,8 @@ describe('nodes that mix TLS and plain HTTP', () => {
 });
 
 test.each([
-  ['https://a:2380', 'this node and they do not accept one another’s certificates'],
-  ['http://a:2380', 'this node speaks plain HTTP'],
+  ['https://a:2380', 'the TLS handshake fails because a certificate is not trusted'],
+  ['http://a:2380', 'this node uses plain HTTP'],
 ])('S2: %s reports that a cluster is running but needs different certificates', (peerUrl, why) => {
   const running = { status: 'running', data: 'readable' } as const;
   const peers = [peer('b', running), peer('c', running)];
@@ -891,7 +891,7 @@ test.each([
   expect(decide(barred)).toMatchObject({
     kind: 'ask',
     rule: 'S2',
-    reason: `b, c run etcd over HTTPS, and ${why}`,
+    reason: `b, c run etcd over HTTPS, but ${why}`,
     command: expect.stringContaining('--ca-cert'),
   });
   expect(outcomeOf(facts)).toBe('wait S2');
@@ -927,7 +927,7 @@ test.each([
   expect(decide(facts)).toMatchObject({
     kind: 'ask',
     rule: 'S2',
-    reason: "etcd of b, c answers its users only, and this node's e2d is none of them",
+    reason: "etcd on b, c requires authentication, and this node's e2d has no etcd user",
     command: expect.stringContaining(command),
   });
 });

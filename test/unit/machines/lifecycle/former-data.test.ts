@@ -31,16 +31,24 @@ function decided(changes: Partial<LifecycleFacts>): string {
 
 describe('S2: data from before the machine ran as another member', () => {
   test.each<[string, Partial<LifecycleFacts>, string]>([
-    ['alone, waits for a person', {}, 'ask S2'],
-    ['beside one more such disk, does too', { peers: [mate('b', true)] }, 'ask S2'],
+    ['waits for an operator when the node is alone', {}, 'ask S2'],
     [
-      'does where every node has such a disk: only a person knows whether that is meant',
+      'waits for an operator when a peer also has such a disk',
+      { peers: [mate('b', true)] },
+      'ask S2',
+    ],
+    [
+      'waits for an operator when every node has such a disk',
       { peers: [mate('b', true), mate('c', true)] },
       'ask S2',
     ],
-    ['does as the only node of its cluster', { identity: { ...known, requiredSize: 1 } }, 'ask S2'],
     [
-      'is judged by its own cluster where that serves',
+      'waits for an operator in a single-node cluster',
+      { identity: { ...known, requiredSize: 1 } },
+      'ask S2',
+    ],
+    [
+      'is judged by its own cluster if that cluster is serving',
       {
         answer: {
           kind: 'answers',
@@ -54,7 +62,7 @@ describe('S2: data from before the machine ran as another member', () => {
       'act S2',
     ],
     [
-      'is new where it was just restored, and never ran',
+      'counts as new if it was just restored and has never run',
       {
         identity: {
           ...known,
@@ -72,7 +80,7 @@ describe('S2: data from before the machine ran as another member', () => {
     const decision = decide(
       lifecycleFacts({ identity: known, data, peers: [mate('b', true), mate('c', false)] }),
     );
-    expect(decision).toMatchObject({ command: expect.stringContaining('at http://b:2380 now') });
+    expect(decision).toMatchObject({ command: expect.stringContaining('now at http://b:2380') });
   });
 
   test('is detected from the last member that the machine remembers', () => {
@@ -95,16 +103,18 @@ test('a machine last used in another cluster joins, and warns about what may be 
   const joins = (clusterId: string) =>
     decide(lifecycleFacts({ answer, data: { kind: 'none', lost: { memberId: 'ma2', clusterId } } }))
       .reason;
-  expect(joins('c2')).toMatch(/it was last a member of cluster c2, and what only that one took/);
-  expect(joins('c1')).not.toContain('it was last a member');
+  expect(joins('c2')).toMatch(
+    /was last a member of cluster c2, and writes made only there are not in cluster/,
+  );
+  expect(joins('c1')).not.toContain('was last a member');
 });
 
 test.each<[string, Partial<Peer>, string]>([
-  ['is here with its data', {}, 'wait S22'],
-  ['is rebuilt there', { plan: { id: 'p', stage: 'committed' } }, 'wait S22'],
-  ['is started again', { liveness: 'left' }, 'wait S22'],
+  ['is present with its data', {}, 'wait S22'],
+  ['is rebuilding the old cluster', { plan: { id: 'p', stage: 'committed' } }, 'wait S22'],
+  ['is restarting', { liveness: 'left' }, 'wait S22'],
   ['was removed', { wasRemoved: true }, 'act S13'],
-  ['has quorum, and no place for it', { status: 'running' }, 'act S13'],
+  ['has quorum, but no vacancy', { status: 'running' }, 'act S13'],
   ['has lost its data, too', { data: 'lost' }, 'act S13'],
 ])(
   'S22: a machine that lost its disk decides whether to join another cluster when a former peer %s',
@@ -140,10 +150,15 @@ describe('S15: a cluster restored from ours that has no vacancy for this node', 
   };
   const listed = ['a', 'b', 'c'].map((name) => member(name));
   test.each([
-    ['took its place on most of its machines', ['b', 'c', 'd'], listed, 'wait S11'],
-    ['may be a copy on others', ['x', 'y', 'z'], listed, 'ask S15'],
-    ['may be a copy with one of them', ['b', 'y', 'z'], listed, 'ask S15'],
-    ['may be a copy where the data does not tell', ['b', 'c', 'd'], undefined, 'ask S15'],
+    [
+      'is its replacement if it runs on most of the same machines',
+      ['b', 'c', 'd'],
+      listed,
+      'wait S11',
+    ],
+    ['may be a copy if it runs on other machines', ['x', 'y', 'z'], listed, 'ask S15'],
+    ['may be a copy if it shares only one machine', ['b', 'y', 'z'], listed, 'ask S15'],
+    ['may be a copy if the data has no member list', ['b', 'c', 'd'], undefined, 'ask S15'],
   ])('%s', (_, names, members, expected) => {
     const answer: ClusterAnswer = {
       kind: 'answers',

@@ -108,7 +108,7 @@ describe('a plan to restore a lost cluster', () => {
     expect(namesWith({ ...alive, liveness: 'failed' })).toEqual(['c', 'd', 'e']);
   });
 
-  test('has an id of its own for every content, revision and coordinator, and if none is raised', () => {
+  test('has a distinct ID for each content, revision and coordinator, and without a bump', () => {
     const peers = [peer('b'), peer('c')];
     const with_ = (changes: Partial<PinnedSnapshot>) =>
       planOf(stepOf(identity('a'), peers, { ...chosen, choice: { ...choice, ...changes } })).id;
@@ -147,7 +147,7 @@ describe('a plan to restore a lost cluster', () => {
     expect(planStep({ ...facts, peers: beginning, restore: null }).kind).toBe('acknowledge');
   });
 
-  test('is not acknowledged when its coordinator takes no part in it', () => {
+  test('is not acknowledged if its coordinator is not one of its members', () => {
     const proposedBy = (coordinator: string) => {
       const plan = makePlan('n0', proposed.members, {
         coordinator: `id-${coordinator}`,
@@ -184,18 +184,18 @@ describe('the coordinator of a restore', () => {
   test.each<[string, Peer[]]>([
     ['a member turns out to have data', [b, { ...c, data: 'readable' }]],
     ['a node outside the plan has data', [b, c, peer('d', { data: 'readable' })]],
-    ['one that failed had data', [b, c, peer('d', { data: 'unreadable', liveness: 'failed' })]],
-    ['a cluster runs already', [b, c, peer('d', { status: 'running' })]],
+    ['a failed node had data', [b, c, peer('d', { data: 'unreadable', liveness: 'failed' })]],
+    ['a cluster is already running', [b, c, peer('d', { status: 'running' })]],
     ['a member is suspected', [b, { ...c, liveness: 'suspect' }]],
-    ['one knows of a newer snapshot', [b, { ...c, storeIsInDoubt: true }]],
+    ['a node knows of a newer snapshot', [b, { ...c, storeIsInDoubt: true }]],
   ])('cancels the plan when %s', (_, peers) => {
     expect(stepOf(own, peers).kind).toBe('release');
   });
 
   test.each([
-    ['has yet to acknowledge, finds other snapshots', peer('c'), 'new', 'release'],
-    ['has yet to acknowledge, finds the same ones', peer('c'), 'old', 'wait'],
-    ['has acknowledged, found others before', c, 'new', 'commit'],
+    ['has not acknowledged, and sees other snapshots', peer('c'), 'new', 'release'],
+    ['has not acknowledged, and sees the same snapshots', peer('c'), 'old', 'wait'],
+    ['has acknowledged, and saw other snapshots earlier', c, 'new', 'commit'],
   ])(
     'S1: compares its view of the backup store with a peer that %s',
     (_, other, storeContent, expected) => {
@@ -235,7 +235,7 @@ describe('a cluster that is rolled back', () => {
     }
   });
 
-  test('stays where it is when nobody stands by the order any more', () => {
+  test('is left unchanged once the request is withdrawn', () => {
     expect(stepOf(bound(settled('a'), 'acknowledged', plan), others).kind).toBe('release');
     const called = voting(mate('a'), 'acknowledged', plan);
     const free = { ...called, plan: null, status: 'running' } as const;
@@ -249,16 +249,16 @@ describe('a cluster that is rolled back', () => {
 
   test.each<[string, Peer]>([
     ['the coordinator committed', voting(mate('a'), 'committed', plan)],
-    ['another launched', voting(mate('c'), 'launched', plan)],
-    ['the new lineage is there', peer('a', { data: 'readable', lineage: plan.id })],
+    ['another participant launched', voting(mate('c'), 'launched', plan)],
+    ['the new lineage exists', peer('a', { data: 'readable', lineage: plan.id })],
   ])('a participant launches when %s', (_, seen) => {
     expect(stepOf(bound(settled('b'), 'acknowledged', plan), [seen]).kind).toBe('launch');
   });
 
   test.each<[string, Peer]>([
-    ['it was committed', voting(mate('x'), 'committed', plan)],
-    ['its lineage is there', peer('x', { data: 'readable', lineage: plan.id })],
-  ])('S2: a participant does not go by a stranger who says that %s', (_, stranger) => {
+    ['the plan was committed', voting(mate('x'), 'committed', plan)],
+    ['the new lineage exists', peer('x', { data: 'readable', lineage: plan.id })],
+  ])('S2: a participant ignores an unrelated node that says that %s', (_, stranger) => {
     const known = [...['a', 'c'].map((name) => voting(mate(name), 'acknowledged', plan)), stranger];
     expect(stepOf(bound(settled('b'), 'acknowledged', plan), known).kind).toBe('wait');
   });
@@ -480,8 +480,8 @@ describe('S4: at most one snapshot is restored, whatever gossip does', () => {
     ['a lost cluster', 3, null],
     ['a lost cluster with a spare node', 4, null],
     ['a lost cluster with two spare nodes', 5, null],
-    ['a lost cluster, and the one that an operator named', 3, approval],
-    ['a cluster that goes back', 3, toldToGoBack.order],
+    ['a lost cluster, with a snapshot that an operator named', 3, approval],
+    ['a cluster that is rolled back', 3, toldToGoBack.order],
   ] as const)('%s', (_, size, order) => {
     let launchedBeforeHealing = 0;
     for (let seed = 1; seed <= 150; seed += 1) {

@@ -35,7 +35,7 @@ function voting(name: string, stage: PinnedPlan['stage'], plan = proposed()): Pe
 }
 
 describe('a bootstrap plan', () => {
-  test('is proposed by the smallest node id, with exactly the required nodes', () => {
+  test('is proposed by the smallest node ID, with exactly the required nodes', () => {
     const step = stepOf(identity('a'), [peer('d'), peer('c'), peer('b')]);
     expect(step).toMatchObject({
       kind: 'acknowledge',
@@ -50,7 +50,7 @@ describe('a bootstrap plan', () => {
     expect(stepOf(identity('c', overTls), offered).kind).toBe('wait');
   });
 
-  test('is waited for by everyone else', () => {
+  test('is awaited by all other nodes', () => {
     expect(stepOf(identity('b'), [peer('a'), peer('c')]).kind).toBe('wait');
   });
 
@@ -60,7 +60,10 @@ describe('a bootstrap plan', () => {
     ['peer URLs', { peerUrl: 'http://b:2380' }],
   ])('S7: is not acknowledged if two members have identical %s', (_, same) => {
     const step = stepOf(identity('a'), [peer('b'), peer('c', same)]);
-    expect(step).toMatchObject({ kind: 'wait', reason: expect.stringContaining('copies') });
+    expect(step).toMatchObject({
+      kind: 'wait',
+      reason: expect.stringContaining('machine is cloned'),
+    });
   });
 
   test('S7: with fewer members than are now required is neither committed nor launched', () => {
@@ -70,7 +73,7 @@ describe('a bootstrap plan', () => {
     expect(stepOf(bound('a', 'committed', plan), others).kind).toBe('wait');
   });
 
-  test('has an id that covers nonce and members', () => {
+  test('has an ID that covers the nonce and the members', () => {
     const other = stepOf(identity('a'), [peer('b'), peer('c', { peerUrl: 'http://elsewhere:1' })]);
     const later = stepOf(identity('a'), [peer('b'), peer('c')], 'n1');
     const ids = [proposed().id, ...[other, later].map((step) => 'plan' in step && step.plan.id)];
@@ -86,12 +89,12 @@ describe('a bootstrap plan', () => {
     expect(step).toEqual({ kind: 'acknowledge', plan: proposed() });
   });
 
-  test('is not acknowledged by a node that sees a member otherwise', () => {
+  test('is not acknowledged by a node that sees a member differently', () => {
     const c = peer('c', { peerUrl: 'http://elsewhere:1' });
     expect(stepOf(identity('b'), [voting('a', 'acknowledged'), c]).kind).toBe('wait');
   });
 
-  test('is left alone by a fourth node, even one with the smallest node id', () => {
+  test('is ignored by a fourth node, even one with the smallest node ID', () => {
     const peers = [
       voting('a', 'acknowledged'),
       voting('b', 'acknowledged'),
@@ -109,7 +112,7 @@ describe('the coordinator', () => {
     expect(stepOf(bound('a', 'acknowledged'), [b, c]).kind).toBe('commit');
   });
 
-  test('waits while one has not', () => {
+  test('waits until every member has acknowledged', () => {
     expect(stepOf(bound('a', 'acknowledged'), [b, peer('c')]).kind).toBe('wait');
   });
 
@@ -119,16 +122,16 @@ describe('the coordinator', () => {
     ['a member turns out to have data', [b, { ...c, data: 'readable' }]],
     ['a member turns out to have lost its disk', [b, { ...c, data: 'lost' }]],
     ['a node outside the plan has data', [b, c, peer('d', { data: 'readable' })]],
-    ['a cluster runs already', [b, c, peer('d', { status: 'running' })]],
+    ['a cluster is already running', [b, c, peer('d', { status: 'running' })]],
   ])('cancels the plan when %s', (_, peers) => {
     expect(stepOf(bound('a', 'acknowledged'), peers).kind).toBe('release');
   });
 
-  test('launches what it has committed, whatever it sees then', () => {
+  test('launches a committed plan, regardless of later observations', () => {
     expect(stepOf(bound('a', 'committed'), []).kind).toBe('launch');
   });
 
-  test('yields to a coordinator with a smaller node id, and waits for one with a larger', () => {
+  test('yields to a coordinator with a smaller node ID, and waits for one with a larger', () => {
     const rivalled = (name: string, changes: Partial<Peer> = {}) =>
       peer(name, {
         plan: { id: 'rival', stage: 'acknowledged', proposal: { nonce: 'r', nodeIds: [] } },
@@ -157,11 +160,11 @@ describe('a participant', () => {
     expect(stepOf(own, [peer('c', { lineage: proposed().id })]).kind).toBe('launch');
   });
 
-  test('does not launch because all have acknowledged', () => {
+  test('does not launch just because all members have acknowledged', () => {
     expect(stepOf(own, [voting('a', 'acknowledged'), c]).kind).toBe('wait');
   });
 
-  test('stays bound while the coordinator is silent: only it knows whether it committed', () => {
+  test('stays bound while the coordinator is unreachable, since it may have committed', () => {
     expect(stepOf(own, [{ ...voting('a', 'acknowledged'), liveness: 'failed' }, c]).kind).toBe(
       'wait',
     );
@@ -192,7 +195,7 @@ describe('a participant', () => {
     expect(stepOf(own, [peer('a'), c]).kind).toBe('release');
   });
 
-  test('stays bound to a coordinator that has data by now: the plan may have come true', () => {
+  test('stays bound to a coordinator that now has data: the plan may have been carried out', () => {
     expect(stepOf(own, [peer('a', { data: 'readable' }), c]).kind).toBe('wait');
     expect(stepOf(own, [peer('a', { data: 'lost' }), c]).kind).toBe('wait');
   });

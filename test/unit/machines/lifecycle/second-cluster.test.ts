@@ -20,7 +20,7 @@ const isRival = (other: Peer, replaces?: string) => {
   return isRivalOf({ identity: restored, plan: plan(replaces), clusterId: 'c1' }, other);
 };
 
-test('S2: a node that was restored by hand is no second cluster beside the one it replaces', () => {
+test('S2: a manually restored node does not start alongside the cluster that it replaces', () => {
   expect(isRival(serving(), 'l1')).toBe(true);
   expect(isRival(serving({ lineage: 'l7' }), 'l1')).toBe(false);
   expect(isRival(serving({ status: 'surveying' }), 'l1')).toBe(false);

@@ -48,36 +48,76 @@ const { log: _, ...serving } = seen('b', later, { status: 'running' });
 
 describe('S22: the data of one member on two machines', () => {
   test.each<[string, Disk, Peer, string]>([
-    ['a node beside the older copy holds back', later, seen('a', old), 'ask'],
-    ['and does not once that is not started', later, seen('a', old, { mayBeCopy: true }), 'act'],
-    ['nor once that is away', later, seen('a', old, { liveness: 'failed' }), 'act'],
-    ['a member that has moved later is none', old, seen('a', { ...old, index: 5 }, atNew), 'act'],
+    ['a node does not start while it sees the older copy', later, seen('a', old), 'ask'],
     [
-      'nor is one whose new address only others have written down',
+      'a node starts once the older copy is blocked from starting',
+      later,
+      seen('a', old, { mayBeCopy: true }),
+      'act',
+    ],
+    [
+      'a node starts once the older copy is down',
+      later,
+      seen('a', old, { liveness: 'failed' }),
+      'act',
+    ],
+    [
+      'a member that moved later is not an older copy',
+      old,
+      seen('a', { ...old, index: 5 }, atNew),
+      'act',
+    ],
+    [
+      'a member whose new address only peers have recorded is not an older copy',
       later,
       seen('a', { ...old, known: atNew }),
       'act',
     ],
-    ['nor one with newer data than ours', old, seen('a', { ...later, known: atNew }), 'act'],
-    ['nor one of which too little is known', later, peer('a', { clusterId: 'c1' }), 'act'],
+    [
+      'a member with newer data than ours is not an older copy',
+      old,
+      seen('a', { ...later, known: atNew }),
+      'act',
+    ],
+    [
+      'a member with too few known facts is not an older copy',
+      later,
+      peer('a', { clusterId: 'c1' }),
+      'act',
+    ],
   ])('%s', (_, disk, other, expected) => {
     const facts = lifecycleFacts({ ...held('b', disk), peers: [other] });
     expect(decide(facts).kind).toBe(expected);
   });
 
   test.each<[string, Disk, Peer, string]>([
-    ['the older copy is not started beside newer data', old, seen('b', later), 'ask'],
-    ['nor beside a cluster that serves', old, serving, 'ask'],
-    ['the member itself is, where it lives', { ...old, known: atNew }, seen('b', later), 'act'],
+    ['the older copy does not start while a peer has newer data', old, seen('b', later), 'ask'],
+    ['the older copy does not start while the cluster is serving', old, serving, 'ask'],
     [
-      'and may ask a cluster that serves, where it knows that it has moved',
+      'the original starts at its current address',
+      { ...old, known: atNew },
+      seen('b', later),
+      'act',
+    ],
+    [
+      'a member that knows that it has moved waits for the serving cluster',
       { ...old, known: { peerUrl: 'http://newest:2380', movedFrom: peerUrlOf('a') } },
       serving,
       'wait',
     ],
-    ['and where nobody has newer data', old, seen('b', { ...later, index: 9 }), 'act'],
-    ['or nothing has moved', old, seen('b', { members: before, index: 20 }), 'act'],
-    ['or its member was removed', old, seen('b', { ...later, members: since.slice(1) }), 'act'],
+    ['a member starts if no peer has newer data', old, seen('b', { ...later, index: 9 }), 'act'],
+    [
+      'a member starts if no address has changed',
+      old,
+      seen('b', { members: before, index: 20 }),
+      'act',
+    ],
+    [
+      'a node starts if its member was removed',
+      old,
+      seen('b', { ...later, members: since.slice(1) }),
+      'act',
+    ],
   ])('%s', (_, disk, other, expected) => {
     const facts = lifecycleFacts({ ...held('a', disk), peers: [other] });
     expect(decide(facts).kind).toBe(expected);
@@ -87,7 +127,9 @@ describe('S22: the data of one member on two machines', () => {
     const decision = decide(lifecycleFacts({ ...held('b', later), peers: [seen('a', old)] }));
     expect(decision).toMatchObject({
       rule: 'S22',
-      reason: expect.stringMatching(`^a at ${peerUrlOf('a')} has an older copy .* at ${moved} `),
+      reason: expect.stringMatching(
+        `^a at ${peerUrlOf('a')} has an older copy .* moved to ${moved}. `,
+      ),
       command: expect.stringMatching(`^Switch off .* ${peerUrlOf('a')}, and start .* ${moved}. If`),
     });
   });

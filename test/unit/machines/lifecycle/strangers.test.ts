@@ -14,7 +14,7 @@ const rows: readonly [string, Partial<Peer>, boolean][] = [
   ['of no cluster yet', {}, false],
   ['of a cluster that is only being formed', { ...settled, plan }, false],
   ['of a cluster whose lineage is not known', { clusterId: 'c9' }, false],
-  ['of what our cluster was restored as', { ...settled, parentLineage: 'l1' }, false],
+  ['of a cluster that was restored from ours', { ...settled, parentLineage: 'l1' }, false],
   ['of what our cluster was restored from', { clusterId: 'c0', lineage: 'l0' }, false],
   ['of another copy of what ours came from', { ...settled, parentLineage: 'l0' }, true],
 ];

@@ -101,17 +101,25 @@ describe('S15: data of a discarded cluster whose successor currently has no quor
 
   test.each<readonly [string, Partial<LifecycleFacts>, string]>([
     ['is not served', {}, asks],
-    ['is not served, and nobody is asked while that one is there', { peers: [there] }, 'wait S15'],
-    ['is served on where an etcd runs, which is asked first', { adoptedPid: 7 }, serves],
-    ['is served where others of ours have quorum', { peers: [mate] }, serves],
     [
-      'is served where ours withstood that one',
+      'is not served, and no operator is needed while the successor is present',
+      { peers: [there] },
+      'wait S15',
+    ],
+    ['is still served by a running etcd, which is probed first', { adoptedPid: 7 }, serves],
+    ['is served if other members of our cluster have quorum', { peers: [mate] }, serves],
+    [
+      'is served if our cluster resisted the successor',
       { identity: { ...known, withstood: ['l2'] } },
       serves,
     ],
-    ['is served where it may be a copy', { answer: { kind: 'silent', heir: copied } }, serves],
     [
-      'is served where ours had written on without the source of that one',
+      'is served if the successor may be a copy',
+      { answer: { kind: 'silent', heir: copied } },
+      serves,
+    ],
+    [
+      'is served if our cluster has writes that the successor’s source missed',
       {
         data: { ...data, servedWithout: [member('c')] },
         answer: { kind: 'silent', heir: lacking },
@@ -119,12 +127,12 @@ describe('S15: data of a discarded cluster whose successor currently has no quor
       serves,
     ],
     [
-      'is not served after a restart, when nobody says so any more',
+      'is not served after a restart, even if no peer announces the successor',
       { answer: { kind: 'silent' }, identity: { ...known, supersededBy } },
       asks,
     ],
     [
-      'is served after a restart where ours has quorum after all',
+      'is served after a restart if our cluster has quorum after all',
       {
         answer: answer({ clusterId: 'c1', members: [member('a')], record: null }),
         identity: { ...known, supersededBy },
@@ -132,7 +140,7 @@ describe('S15: data of a discarded cluster whose successor currently has no quor
       serves,
     ],
     [
-      'is rebuilt on the word of an operator',
+      'is rebuilt on an operator’s request',
       {
         identity: { ...known, supersededBy },
         order: { kind: 'rebuild', snapshotId: null, lineage: 'l1' },

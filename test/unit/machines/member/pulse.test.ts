@@ -33,7 +33,7 @@ describe('an etcd that does not answer', () => {
     expect(launchedAlone().send(silence).delayOf('hangTimeout')).toBe(300_000);
   });
 
-  test('S17: is given its time anew when we stood still ourselves', () => {
+  test('S17: gets a new timeout after e2d itself has stalled', () => {
     const { snapshot } = settledVoter().send(silence);
     const { effects } = nextStep(snapshot, { type: 'loop.delayed', atMs: 0, delayMs: 5_000 });
     const timers = effects.filter(({ id }) => id.includes('hangTimeout'));

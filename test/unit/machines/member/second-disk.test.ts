@@ -34,7 +34,7 @@ function met(...peers: readonly Peer[]) {
 }
 
 describe('S22: an old machine returns after its member has moved to another one', () => {
-  test('it starts nothing beside a node that knows, and that one goes on', () => {
+  test('it does not start while a peer knows of the move, and the peer continues', () => {
     const run = old(seen(newer()));
     expect(run.state).toContain('active.deciding.awaitingOperator');
     expect(run.running).not.toContain('launchEtcd');
@@ -47,7 +47,7 @@ describe('S22: an old machine returns after its member has moved to another one'
     expect(run.send(met(seen(old(seen(run))))).running).toContain('launchEtcd');
   });
 
-  test('where both have started, both etcds end at once', () => {
+  test('if both have started, both etcd processes are stopped immediately', () => {
     const [one, two] = [old(), newer()];
     const [a, b] = [seen(one), seen(two)];
     for (const run of [one.send(met(b)), two.done('launchEtcd', { pid: 7 }).send(met(a))]) {

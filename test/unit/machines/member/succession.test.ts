@@ -64,7 +64,7 @@ describe('S15: a second cluster with the same origin', () => {
     expect(run.state).toContain('succession.disputed');
     expect(run.running).toContain('surveyRivals');
     expect(warningsOf(run)).toMatch(
-      /another cluster of the same origin is alive.*b \(cluster c2\)/,
+      /another cluster of the same origin is running.*b \(cluster c2\)/,
     );
     run.send({ type: 'gossip.changed', atMs: 0, peers: [mate] });
     expect(run.state).toContain('succession.recent');
@@ -95,7 +95,7 @@ describe('S15: a second cluster with the same origin', () => {
   test('stops our etcd if it confirms, at a member’s address, that it replaced ours', () => {
     const run = voterBesideHeir().send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
     expect(run.state).toBe('active.yielding');
-    expect(reportOf(run).next).toMatch(/^end the etcd of this node/);
+    expect(reportOf(run).next).toMatch(/^stop etcd on this node/);
     run.done('stopEtcd', null, 'endReplacedEtcd');
     expect(run.context).toMatchObject({ pid: null, successor: 'c2', data: { kind: 'readable' } });
     expect(run.state).toContain('active.joining');
@@ -175,7 +175,7 @@ describe('S15: a second cluster with the same origin', () => {
       expect(run.state).toContain('deciding.awaitingOperator');
       expect(reportOf(run).waitingFor).toMatchObject({
         rule: 'S15',
-        sentence: expect.stringContaining('cluster c2 took the place'),
+        sentence: expect.stringContaining('cluster c2 has replaced'),
         command: expect.stringContaining('"e2d recover --source this-node"'),
       });
       run.send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
@@ -185,7 +185,7 @@ describe('S15: a second cluster with the same origin', () => {
     test('also stops our etcd if other old members have given it quorum', () => {
       const run = settledVoter().send(seen).send(meeting).elapse('hearsay');
       expect(run.state).toContain('succession.disputed');
-      expect(warningsOf(run)).toContain('once it has quorum, takes writes beside this one');
+      expect(warningsOf(run)).toContain('will accept writes once it has quorum');
       expect(run.send(surveyed).state).toBe('active.yielding');
     });
 
@@ -216,7 +216,7 @@ describe('S15: a second cluster with the same origin', () => {
     });
   });
 
-  test('that may be a copy leaves an etcd without quorum alone, and a person chooses', () => {
+  test('and may be a copy does not stop an etcd without quorum: an operator decides', () => {
     const { replaces: _, ...from } = parent;
     const copy = { ...rebuilt, record: { lineage: 'l2', requiredSize: 3, parent: from } };
     const run = settledVoter().send(probed({ linearizable: { code: 'deadline', message: 'x' } }));
@@ -266,7 +266,7 @@ describe('S15: a second cluster with the same origin', () => {
       expect(run.state).toContain('succession.contested');
     });
 
-    test('S17: is, by a machine that was suspended, and has missed its source for a moment', () => {
+    test('S17: is accepted by a suspended machine that missed its source only briefly', () => {
       const whole = observed(0, { members, statuses: statuses('a', 'b', 'c') });
       const run = settledVoter().send(whole).elapse('establishment');
       run.send(missed(1_000)).send(missed(rebuildMs));

@@ -29,8 +29,11 @@ function refusal(change: MembershipChange, changes: Partial<ClusterEvidence>) {
 describe('S11: a member whose machine has changed address', () => {
   test.each<[string, Partial<ClusterEvidence>]>([
     ['its own machine is alive elsewhere', { peers: [b, c] }],
-    ['its own machine is only suspected there', { peers: [b, { ...c, liveness: 'suspect' }] }],
-    ['its data there cannot be seen now', { peers: [b, { ...c, data: 'unknown' }] }],
+    [
+      'its machine is only suspected at the new address',
+      { peers: [b, { ...c, liveness: 'suspect' }] },
+    ],
+    ['its data at the new address cannot be inspected', { peers: [b, { ...c, data: 'unknown' }] }],
   ])('is neither suspected nor removed while %s', (_, changes) => {
     expect(refusal(gone, changes)).toMatchObject({ rule: 'S11' });
     const facts = { ...evidence(changes), atMs: 0, ownMemberId: 'ma', maxGapMs: 5_000 };
@@ -41,7 +44,7 @@ describe('S11: a member whose machine has changed address', () => {
     ['another member’s machine has its address', { peers: [b] }],
     ['its machine has lost its disk', { peers: [b, { ...c, data: 'lost' }] }],
     ['an empty machine of another name waits at its address', { peers: [running, empty] }],
-    ['what its machine has may be a copy', { peers: [b, { ...c, mayBeCopy: true }] }],
+    ['the data on its machine may be a copy', { peers: [b, { ...c, mayBeCopy: true }] }],
   ])('is removed if there is no other sign of life and %s', (_, changes) => {
     const peers = [...(changes.peers ?? []), peer('e')];
     expect(refusal(gone, { peers })).toBeNull();
@@ -49,7 +52,7 @@ describe('S11: a member whose machine has changed address', () => {
 
   test.each<[string, Partial<Peer>]>([
     ['it has its name', { name: 'c' }],
-    ['its data cannot be seen now', { data: 'unknown' }],
+    ['its data cannot be inspected', { data: 'unknown' }],
     ['its data is damaged', { data: 'unreadable' }],
     ['it has lost a disk', { data: 'lost' }],
   ])('is not removed if the machine at its address could be its own: %s', (_, changes) => {
@@ -57,14 +60,14 @@ describe('S11: a member whose machine has changed address', () => {
     expect(refusal(gone, { peers })).toMatchObject({ rule: 'S11' });
   });
 
-  test('S12: makes no way for a node with an empty disk at its old address', () => {
+  test('S12: is not replaced by a node with an empty disk at its old address', () => {
     const ground = { kind: 'sameAddress', peerUrl: peerUrlOf('c') } as const;
     const replace = { kind: 'remove', memberId: 'mc', ground } as const;
     const running = peer('b', { status: 'running' });
     expect(refusal(replace, { peers: [running] })).toBeNull();
     expect(refusal(replace, { peers: [running, c] })).toMatchObject({
       rule: 'S12',
-      sentence: `member c has its data on c, which is at ${peerUrlOf('b')} now`,
+      sentence: `the data of member c is on c, which is now at ${peerUrlOf('b')}`,
     });
   });
 });
@@ -74,11 +77,14 @@ describe('an address at which another member is listed', () => {
   const elsewhere = { ...c, peerUrl: 'http://elsewhere:2380' };
 
   test.each<[string, Partial<ClusterEvidence>]>([
-    ['lives at the old one of who asks', { peers: [peer('a'), c] }],
-    ['lives at a third one, and answers', { peers: [elsewhere], statuses: statuses('a', 'c') }],
+    ['now runs at the requester’s old address', { peers: [peer('a'), c] }],
+    [
+      'now runs at a third address, and responds',
+      { peers: [elsewhere], statuses: statuses('a', 'c') },
+    ],
     ['is dead', {}],
     [
-      'is dead, while an empty machine stands at the old one',
+      'is dead, and an empty machine has the requester’s old address',
       { peers: [{ ...empty, peerUrl: peerUrlOf('b') }] },
     ],
   ])('can be taken over if that member %s', (_, changes) => {
@@ -89,7 +95,7 @@ describe('an address at which another member is listed', () => {
   test.each<[string, Partial<ClusterEvidence>]>([
     ['is alive there', { peers: [peer('a'), peer('c', { data: 'readable' })] }],
     [
-      'answers, and gossip does not say where',
+      'responds, but gossip does not know its address',
       { peers: [peer('a')], statuses: statuses('a', 'c') },
     ],
   ])('S12: cannot be taken over while that member %s', (_, changes) => {

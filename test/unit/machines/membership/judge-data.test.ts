@@ -25,12 +25,12 @@ test.each([
 });
 
 test.each([
-  ['that differs from most', [8, 7, 7], true],
-  ['that cannot be had while the others agree', [null, 7, 7], true],
-  ['while nobody has a majority', [8, 7], true],
-  ['of the majority', [7, 8, 7], false],
-  ['of all', [7, 7, 7], false],
-  ['that no majority speaks against', [8, 7, null], true],
+  ['that differs from the majority', [8, 7, 7], true],
+  ['that cannot be hashed while the others agree', [null, 7, 7], true],
+  ['without any majority', [8, 7], true],
+  ['that matches the majority', [7, 8, 7], false],
+  ['that matches all members', [7, 7, 7], false],
+  ['that differs from the only other known hash', [8, 7, null], true],
   ['that cannot be compared', [7, null, null], false],
 ])('decides whether data is suspect: data %s', (_, hashes, expected) => {
   expect(
@@ -43,11 +43,11 @@ test.each([
 
 test.each([
   ['all have', [7, 7, 7], true],
-  ['most have', [7, 7, null], true],
-  ['nobody else has told', [7, null, null], false],
-  ['most have otherwise', [8, 7, 7], false],
-  ['cannot be had', [null, 7, 7], false],
-  ['one of two has', [7, 8], false],
+  ['most members have', [7, 7, null], true],
+  ['no other member has reported on', [7, null, null], false],
+  ['differs from most members', [8, 7, 7], false],
+  ['cannot be hashed', [null, 7, 7], false],
+  ['one of two members has', [7, 8], false],
 ])('decides whether data matches the majority: data that %s', (_, hashes, expected) => {
   const members = hashes.map((hash, at) => ({ name: `n${at + 1}`, hash }));
   expect(matchesMajorityHash('n1', members)).toBe(expected);

@@ -55,7 +55,7 @@ describe('the rules allow e2d', () => {
   test.each<[string, MembershipChange, Partial<ClusterEvidence>]>([
     ['to remove a member that is gone by all evidence', gone, {}],
     ['to remove it once gossip has forgotten its node', gone, { peers: [witness, peer('d')] }],
-    ['to replace a silent member at its own address at once', sameAddress, {}],
+    ['to replace an unreachable member at the same address immediately', sameAddress, {}],
     ['to remove a learner that never caught up', staleLearner, { members: withLearner }],
     ['to add a learner to a cluster that lacks a member', addC, { members: twoMembers }],
     [
@@ -84,14 +84,14 @@ describe('S10: no change without a gossip majority', () => {
     expect(refusedBy(change, { peers: alone })).toBe('S10');
   });
 
-  test('a majority of the required nodes counts, not of the nodes that are known', () => {
+  test('the majority is counted among the required nodes, not the known ones', () => {
     expect(refusedBy(gone, { requiredSize: 7 })).toBe('S10');
   });
 });
 
 describe('S10: without the lock, which a full database cannot take', () => {
   test.each<[string, MembershipChange, Partial<ClusterEvidence>]>([
-    ['is replaced at the word of its own node', sameAddress, {}],
+    ['is replaced at the request of its own node', sameAddress, {}],
     ['that never caught up is removed', staleLearner, { members: withLearner }],
     ['is added', addC, { members: twoMembers }],
     ['is promoted', promoteC, { members: withLearner, statuses: caughtUp }],
@@ -139,13 +139,19 @@ describe('S11: removal', () => {
       { statuses: { ma: status('a', { leaderId: null }), mb: status('b', { leaderId: null }) } },
     ],
     ['its node is alive in gossip', { peers: [witness, peer('c', { status: 'running' })] }],
-    ['its node is alive in gossip, and only its etcd is silent', { peers: [witness, peer('c')] }],
+    [
+      'its node is alive in gossip, and only its etcd is unreachable',
+      { peers: [witness, peer('c')] },
+    ],
     [
       'its node is only suspected in gossip',
       { peers: [witness, peer('c', { liveness: 'suspect' })] },
     ],
-    ['it answers us', { statuses: statuses('a', 'b', 'c') }],
-    ['another running node does not call it silent', { peers: [peer('b', { status: 'running' })] }],
+    ['it responds to this node', { statuses: statuses('a', 'b', 'c') }],
+    [
+      'another running node does not report it as unreachable',
+      { peers: [peer('b', { status: 'running' })] },
+    ],
     ['it holds what was just committed', { raft: raftLooks({ mc: 1_002 }) }],
     ['its log still grows', { raft: raftLooks({ mc: 900 }, { mc: 950 }) }],
     ['the leader cannot be asked about it', { raft: null }],
@@ -162,7 +168,7 @@ describe('S11: removal', () => {
     expect(refusedBy(gone, silentForOne)).toBe('S11');
   });
 
-  test('is refused until the evidence has held for the whole time-out', () => {
+  test('is refused until the evidence has held for the whole timeout', () => {
     expect(refusedBy(gone, {}, { healthCheckTimeoutMs: 60_001 })).toBe('S11');
   });
 
@@ -220,35 +226,39 @@ describe('S11: removal', () => {
   });
 
   test.each<[string, boolean, Partial<ClusterEvidence>]>([
-    ['without a node for its place', false, { peers: [witness] }],
+    ['without a replacement', false, { peers: [witness] }],
     ['whose machine is terminated', false, { peers: [witness], raft: null, isTerminated: true }],
     ['beside a new node', true, beside({})],
-    ['beside a new node that has its address', true, beside({ peerUrl: peerUrlOf('c') })],
+    ['when a new node has its address', true, beside({ peerUrl: peerUrlOf('c') })],
     ['that lost its data and has a new address', true, beside({ peerUrl: 'http://d:2380' }, 'c')],
-    ['beside a former one with its old data', true, beside({ data: 'readable', clusterId: 'c1' })],
-    ['beside a new node for another cluster', false, beside({ requiredSize: 5 })],
     [
-      'beside a new node for the size that the cluster had',
+      'when a former member waits with its old data',
+      true,
+      beside({ data: 'readable', clusterId: 'c1' }),
+    ],
+    ['when the only candidate is for another cluster', false, beside({ requiredSize: 5 })],
+    [
+      'when a new node is configured for an earlier size of the cluster',
       true,
       { ...beside({ requiredSize: 5 }), formerSizes: [5] },
     ],
     [
-      'whose own machine was started anew for another size',
+      'whose own machine was restarted with another size',
       true,
       beside({ requiredSize: 5, wasMember: true, lostMember: 'mc' }),
     ],
     [
-      'beside a node that was told to run an etcd that cannot join',
+      'when the only candidate is pinned to an incompatible etcd',
       false,
       beside({ etcdVersion: '3.5.26', etcdIsNamed: true }),
     ],
-    ['beside a node that fetches a fitting etcd', true, beside({ etcdVersion: '3.5.26' })],
-    ['beside a node that was told to run this etcd', true, beside({ etcdIsNamed: true })],
-    ['beside a dead node', false, beside({ liveness: 'failed' })],
-    ['beside a node that may have data', false, beside({ data: 'unknown' })],
-    ['beside a node that waits for a person', false, beside({ needsOperator: true })],
+    ['when a node can download a compatible etcd', true, beside({ etcdVersion: '3.5.26' })],
+    ['when a node is pinned to this etcd version', true, beside({ etcdIsNamed: true })],
+    ['when the only candidate is dead', false, beside({ liveness: 'failed' })],
+    ['when the only candidate may have data', false, beside({ data: 'unknown' })],
+    ['when the only candidate waits for an operator', false, beside({ needsOperator: true })],
     [
-      'beside a copy of its own disk, which waits for a person',
+      'when a copy of its own disk waits for an operator',
       true,
       beside(
         { needsOperator: true, mayBeCopy: true, data: 'readable', peerUrl: 'http://d:2380' },
@@ -256,26 +266,34 @@ describe('S11: removal', () => {
       ),
     ],
     [
-      'beside a node that was told to leave',
+      'when the only candidate was asked to leave',
       false,
       { ...beside({ data: 'readable' }), leaving: [{ id: 'mx', name: 'd' }] },
     ],
-    ['beside a node of another scheme', false, beside({ peerUrl: 'https://d:2380' })],
-    ['beside a namesake of another member', false, beside({ peerUrl: 'http://d:2380' }, 'a')],
-    ['of four', true, voters(4, 'a', 'b', 'd')],
-    ['of five', false, voters(5, 'a', 'b', 'd', 'e')],
-    ['of five, two of which are gone', true, voters(5, 'a', 'b', 'd')],
+    [
+      'when the only candidate uses another URL scheme',
+      false,
+      beside({ peerUrl: 'https://d:2380' }),
+    ],
+    [
+      'when the only candidate has the name of another member',
+      false,
+      beside({ peerUrl: 'http://d:2380' }, 'a'),
+    ],
+    ['in a cluster of four', true, voters(4, 'a', 'b', 'd')],
+    ['in a cluster of five', false, voters(5, 'a', 'b', 'd', 'e')],
+    ['in a cluster of five with two members down', true, voters(5, 'a', 'b', 'd')],
   ])('of a member %s is allowed: %s', (_, isAllowed, changes) => {
     expect(refusedBy(gone, changes)).toBe(isAllowed ? null : 'S11');
   });
 
-  test('is refused beside a learner: that is a change in flight', () => {
+  test('is refused while a learner is joining', () => {
     const members = [member('a'), member('b'), member('c'), member('d', { learner: true })];
     expect(refusedBy(gone, { members })).toBe('S13');
   });
 });
 
-test('S13: nobody is added by a scheme that the members do not talk', () => {
+test('S13: no member is added with a URL scheme that the members do not use', () => {
   expect(refusedBy(addC, { members: [secure('a'), secure('b')] })).toBe('S13');
   const overTls = { kind: 'addLearner', peerUrl: 'https://c:2380' } as const;
   expect(refusedBy(overTls, { members: twoMembers })).toBe('S13');
@@ -314,7 +332,7 @@ describe('S12: same address, empty disk', () => {
     expect(refusedBy({ ...sameAddress, ground: overTls }, { members })).toBeNull();
   });
 
-  test('is refused where the node could not join afterwards', () => {
+  test('is refused if the node could not join afterwards', () => {
     const unfinishedAdditions = Array.from({ length: 12 }, () => peerUrlOf('c'));
     expect(refusedBy(sameAddress, { unfinishedAdditions })).toBe('S14');
     // The cluster has one member too many, so no replacement will join.
@@ -381,7 +399,7 @@ describe('S13: learner first', () => {
     expect(refusedBy(addC, { members, statuses: statuses('a') })).toBe('S13');
   });
 
-  test('a member more than required is refused', () => {
+  test('a member beyond the required size is refused', () => {
     expect(refusedBy({ kind: 'addLearner', peerUrl: peerUrlOf('d') })).toBe('S13');
   });
 
@@ -389,7 +407,7 @@ describe('S13: learner first', () => {
     expect(refusedBy(addC)).toBe('S13');
   });
 
-  test('a peer URL that a member of an incomplete cluster has is refused', () => {
+  test('a peer URL that is already in use is refused in an incomplete cluster', () => {
     const addB: MembershipChange = { kind: 'addLearner', peerUrl: peerUrlOf('b') };
     expect(refusedBy(addB, { members: twoMembers })).toBe('S13');
   });
@@ -408,12 +426,12 @@ describe('S13: learner first', () => {
 
   test.each<[string, Partial<ClusterEvidence>]>([
     ['the learner does not answer', { members: withLearner }],
-    ['the member votes already', { statuses: statuses('a', 'b', 'c') }],
+    ['the member is already a voter', { statuses: statuses('a', 'b', 'c') }],
   ])('a promotion is refused while %s', (_, changes) => {
     expect(refusedBy(promoteC, changes)).toBe('S13');
   });
 
-  test('a learner is not removed before its time-out, nor once it votes', () => {
+  test('a learner is not removed before its timeout, or after its promotion', () => {
     expect(refusedBy(staleLearner, { members: withLearner }, { learnerTimeoutMs: 120_001 })).toBe(
       'S13',
     );
@@ -460,11 +478,11 @@ describe('the schemes of a member’s peer URLs', () => {
   const relist = { kind: 'relist', memberId: 'ma' } as const;
 
   test.each<[string, readonly string[], Partial<ClusterEvidence>, string | null]>([
-    ['are changed at its address', ['http://a:2380', 'https://a:2380'], {}, null],
-    ['S10: are of no other address', ['https://b:2380'], {}, 'S10'],
-    ['S10: stay while most nodes are not there', ['https://a:2380'], { peers: [] }, 'S10'],
-    ['S11: stay while there is no quorum', ['https://a:2380'], { statuses: {} }, 'S11'],
-    ['S11: are of a member', ['https://a:2380'], { members: [] }, 'S11'],
+    ['can be changed at the same address', ['http://a:2380', 'https://a:2380'], {}, null],
+    ['S10: cannot be changed together with the address', ['https://b:2380'], {}, 'S10'],
+    ['S10: are not changed without a gossip majority', ['https://a:2380'], { peers: [] }, 'S10'],
+    ['S11: are not changed without quorum', ['https://a:2380'], { statuses: {} }, 'S11'],
+    ['S11: are changed only for a listed member', ['https://a:2380'], { members: [] }, 'S11'],
   ])('%s', (_, peerUrls, changes, rule) => {
     expect(refusedBy({ ...relist, peerUrls }, changes)).toBe(rule);
   });
@@ -483,7 +501,7 @@ describe('the address of a member', () => {
     expect(refuseChange(move, alone, policy)).toBeNull();
   });
 
-  test('S11: is not changed while somebody is alive at the old one', () => {
+  test('S11: is not changed while a node is alive at the old address', () => {
     expect(refusedBy(move, { peers: [peer('b')] })).toBeNull();
     const alive = peer('a', { data: 'readable' });
     expect(refusedBy(move, { peers: [alive, peer('b')] })).toBe('S11');
@@ -523,7 +541,7 @@ describe('the address of a member', () => {
 
   const elsewhere = peer('b', { status: 'running', peerUrl: 'http://elsewhere:2380' });
 
-  test('S13: is put right before another node joins a member that is alone', () => {
+  test('S13: is corrected before another node joins a single member', () => {
     const alone = { members: [member('b')], statuses: { mb: status('b', { leaderId: 'mb' }) } };
     expect(refusedBy(addC, { ...alone, peers: [elsewhere] })).toBe('S13');
     expect(refusedBy(addC, { ...alone, peers: [peer('b', { status: 'running' })] })).toBeNull();

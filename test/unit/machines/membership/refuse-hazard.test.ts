@@ -30,7 +30,7 @@ describe('S23: a defragmentation', () => {
 
   test.each([
     ['members that keep up', sight(old)],
-    ['a version that mends it', sight('3.5.23', lagging)],
+    ['a version that fixes the bug', sight('3.5.23', lagging)],
   ])('is allowed with %s', (_, seen) => {
     expect(refuseDefragmentation(seen)).toBeNull();
   });
@@ -38,13 +38,19 @@ describe('S23: a defragmentation', () => {
   test('waits for a member that may receive a snapshot', () => {
     expect(refuseDefragmentation(sight(old, lagging))).toMatchObject({
       rule: 'S23',
-      sentence: expect.stringMatching(/spoils the data of a member .* as c may do now/),
+      sentence: expect.stringMatching(
+        /^c may be receiving a snapshot, .* defragmentation corrupts the data of a member/,
+      ),
     });
     const { members, ...seen } = sight(old);
     const joining = [...members, member('d', { learner: true })];
-    expect(refuseDefragmentation({ ...seen, members: joining })?.sentence).toContain('as d may');
+    expect(refuseDefragmentation({ ...seen, members: joining })?.sentence).toContain(
+      'd may be receiving a snapshot',
+    );
     const { mc: _, ...statuses } = seen.statuses;
-    expect(refuseDefragmentation({ members, statuses })?.sentence).toContain('as c may');
+    expect(refuseDefragmentation({ members, statuses })?.sentence).toContain(
+      'c may be receiving a snapshot',
+    );
   });
 });
 
@@ -76,7 +82,7 @@ test('S23: explains that etcd refused an addition because another member is down
   expect(whyNoAddition(seen)).toBeNull();
   const { mc: _, ...statuses } = seen.statuses;
   expect(whyNoAddition({ ...seen, statuses })).toMatch(
-    /^c does not answer, and with etcd 3\.5\.16 no member can be added.*have it removed$/,
+    /^c is unreachable, and with etcd 3\.5\.16, no member can be added.*start or remove the member that is down$/,
   );
   const later = Object.entries(statuses).map(([id, one]) => [id, { ...one, version: '3.5.30' }]);
   expect(whyNoAddition({ ...seen, statuses: Object.fromEntries(later) })).toBeNull();

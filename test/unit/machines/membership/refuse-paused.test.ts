@@ -57,6 +57,6 @@ test('S14: in a paused cluster no etcd is restarted', () => {
 test('S1: an unreadable pause record still pauses the cluster', () => {
   const unread = { by: null, why: null };
   expect(refuseChange(gone, evidence({ pause: unread }), policy)).toMatchObject({
-    sentence: 'the cluster is paused by somebody (what for cannot be read)',
+    sentence: 'the cluster is paused by an unknown operator (reason unreadable)',
   });
 });

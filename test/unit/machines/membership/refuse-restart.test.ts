@@ -33,7 +33,7 @@ describe('one of two members', () => {
   const peers = [peer('b', { status: 'running' }), peer('c')];
 
   test('is not restarted while a third is about to join', () => {
-    expect(refusalFor({ ...two, peers })?.sentence).toMatch(/^c is about to join/);
+    expect(refusalFor({ ...two, peers })?.sentence).toMatch(/^c must join first/);
   });
 
   test('is restarted if no node is joining, or none is expected', () => {
@@ -47,19 +47,29 @@ describe('one of two members', () => {
 describe('a member is not restarted', () => {
   const voters = [member('a'), member('b'), member('c')];
   test.each<[string, Partial<ClusterEvidence>, string, RegExp]>([
-    ['while another does not answer', { statuses: statuses('a', 'b') }, 'S14', /member c is not/],
+    [
+      'while another member is unreachable',
+      { statuses: statuses('a', 'b') },
+      'S14',
+      /member c is unhealthy/,
+    ],
     [
       'while another knows no leader',
       { statuses: { ...statuses('a', 'b'), mc: status('c', { leaderId: null }) } },
       'S14',
-      /member c is not/,
+      /member c is unhealthy/,
     ],
-    ['before it is well itself', { statuses: statuses('b', 'c') }, 'S14', /member a is not/],
+    [
+      'while it is unhealthy itself',
+      { statuses: statuses('b', 'c') },
+      'S14',
+      /member a is unhealthy/,
+    ],
     [
       'while a member is added',
       { members: [...voters, member('d', { learner: true })] },
       'S14',
-      /member d is a learner/,
+      /member d is still a learner/,
     ],
     ['without a majority in gossip', { peers: [] }, 'S10', /1 of 3/],
   ])('%s', (_, changes, rule, sentence) => {

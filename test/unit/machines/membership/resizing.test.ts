@@ -151,7 +151,7 @@ describe('S25: a request to change the membership', () => {
   test('blocks a rollback while it is in progress', () => {
     const run = leaderOf(['a'], { requiredSize: 1, wantedSize: 3 });
     const order = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
-    expect(refuseRestoreRequest(run.context, order)).toContain('on its way from 1 to 3');
+    expect(refuseRestoreRequest(run.context, order)).toContain('being resized from 1 to 3');
   });
 
   test('that removes the leader transfers leadership first, unless the cluster is paused', () => {

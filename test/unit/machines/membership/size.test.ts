@@ -36,14 +36,14 @@ describe('S25: the member that leaves a shrinking cluster', () => {
   test.each<[string, string | undefined, Partial<ClusterEvidence>]>([
     ['is one that is far behind', 'd', { statuses: { ...ahead, md: behind } }],
     [
-      'is the same for all who look, though each member is a little behind at some moment',
+      'is the same on every node, although each member lags slightly at times',
       'b',
       {
         statuses: { ...ahead, md: { ...status('d'), raftIndex: 90_000, raftAppliedIndex: 89_900 } },
       },
     ],
     [
-      'is first one that does not serve',
+      'is preferably one that is not serving',
       'c',
       {
         statuses: { ...statuses('a', 'b', 'd', 'e'), md: behind },
@@ -51,12 +51,12 @@ describe('S25: the member that leaves a shrinking cluster', () => {
       },
     ],
     [
-      'is first of all a learner, beside which nobody else may leave',
+      'is a learner if there is one, because a learner blocks other removals',
       'e',
       { members: [...five.slice(0, 4), member('e', { learner: true })], statuses: statuses('a') },
     ],
     [
-      'is one of the zone with the most members',
+      'is from the zone with the most members',
       'b',
       {
         statuses: { ...healthy.statuses, md: behind },
@@ -68,17 +68,17 @@ describe('S25: the member that leaves a shrinking cluster', () => {
     ],
     ['is never the leader', 'b', { members: [member('a'), member('b')], wantedSize: 1 }],
     [
-      'is the one that was told to',
+      'is the one that was asked to leave',
       'c',
       { wantedSize: 5, leaving: [{ id: 'mc', name: 'c' }], statuses: { ...healthy.statuses } },
     ],
     [
-      'stays while it leads, and hands over first',
+      'stays while it is the leader, and transfers leadership first',
       undefined,
       { wantedSize: 5, leaving: [{ id: 'ma', name: 'a' }] },
     ],
     [
-      'stays while another member is ill',
+      'stays while another member is unhealthy',
       undefined,
       {
         wantedSize: 5,
@@ -88,13 +88,13 @@ describe('S25: the member that leaves a shrinking cluster', () => {
       },
     ],
     [
-      'is no second one that is to be replaced, before the first has a successor',
+      'waits for its own replacement until an earlier one has finished',
       undefined,
       { wantedSize: 5, members: five.slice(0, 4), leaving: [replaced('c')] },
     ],
     ['is one that is to be replaced', 'c', { wantedSize: 5, leaving: [replaced('c')] }],
     [
-      'is one whose node ends, however many are left',
+      'is one whose machine is terminating, however many members remain',
       'c',
       {
         wantedSize: 5,
@@ -104,11 +104,11 @@ describe('S25: the member that leaves a shrinking cluster', () => {
       },
     ],
     [
-      'is none whose node ended once, and runs again',
+      'is not one whose machine was terminating but is running again',
       undefined,
       { wantedSize: 5, leaving: [{ ...replaced('c'), isEnding: true }] },
     ],
-    ['is nobody while none is too many', undefined, { wantedSize: 5 }],
+    ['is none while the cluster does not exceed its desired size', undefined, { wantedSize: 5 }],
   ])('%s', (_, name, changes) => {
     expect(departingMember({ ...healthy, ...changes })?.name).toBe(name);
   });
@@ -126,7 +126,7 @@ describe('S25: the member that leaves a shrinking cluster', () => {
     expect(refusedBy('b', { removedLastHour: ['m1', 'm2', 'm3', 'm4'] })).toBeNull();
   });
 
-  test('stays while another is to go first, nobody ordered it, or nobody holds the lock', () => {
+  test('stays while another member must leave first, or without a request or the lock', () => {
     expect(refusedBy('c')).toBe('S25');
     expect(refusedBy('b', { wantedSize: 5 })).toBe('S25');
     expect(refusedBy('b', { isLocked: false })).toBe('S25');
@@ -158,7 +158,9 @@ test('S13: a single-member cluster grows only when two more nodes are available'
   const seeking = (name: string) => peer(name, { status: 'surveying' });
   const refusal = (peers: readonly Peer[], wantedSize = 3) =>
     refuseChange(add, evidence({ ...one, peers, requiredSize: 1, wantedSize }), policy);
-  expect(refusal([leader, seeking('b')])?.sentence).toContain('once another node is here');
+  expect(refusal([leader, seeking('b')])?.sentence).toContain(
+    'waiting for a third node before growing',
+  );
   expect(refusal([leader, seeking('b'), seeking('c')])).toBeNull();
   const forAnother = { ...seeking('c'), requiredSize: 5 };
   expect(refusal([leader, seeking('b'), forAnother])?.rule, 'S22').toBe('S13');

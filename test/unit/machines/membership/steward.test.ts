@@ -16,7 +16,7 @@ describe('the steward', () => {
       { own: own('b'), leaderId: 'mb', members, peers: [running('a'), running('c')] },
     ],
     [
-      'not a follower beside a leader whose e2d runs',
+      'not a follower while the leader’s e2d is running',
       false,
       { own: own('a'), leaderId: 'mb', members, peers: [running('b'), running('c')] },
     ],
@@ -36,12 +36,12 @@ describe('the steward', () => {
       { own: own('a'), leaderId: null, members, peers: [running('b')] },
     ],
     [
-      'not kept from it by a smaller name that is no member',
+      'unaffected by a non-member with a smaller name',
       true,
       { own: own('b'), leaderId: 'mc', members, peers: [running('Z')] },
     ],
     [
-      'not kept from it by a learner of a smaller name',
+      'unaffected by a learner with a smaller name',
       true,
       {
         own: own('b'),

@@ -22,7 +22,7 @@ function observed(fromMs: number, toMs: number, before: readonly Suspicion[] = [
 }
 
 describe('suspicions', () => {
-  test('grow while the evidence holds, and are due at the time-out, not before', () => {
+  test('grow while the evidence holds, and are due at the timeout, not before', () => {
     expect(dueRemoval(observed(0, 59_000), policy, evidence())).toBeNull();
     expect(dueRemoval(observed(0, 60_000), policy, evidence())).toEqual({
       kind: 'remove',
@@ -31,7 +31,7 @@ describe('suspicions', () => {
     });
   });
 
-  test('grow on while nobody can take the place, which is free at once when somebody can', () => {
+  test('keep growing without a replacement, and are due as soon as one appears', () => {
     const alone = evidence({ peers: evidence().peers.slice(0, 2) });
     const ripe = observed(0, 300_000);
     expect(dueRemoval(ripe, policy, alone)).toBeNull();
@@ -40,7 +40,7 @@ describe('suspicions', () => {
     expect(keptMember(ripe, policy, evidence())).toBeNull();
   });
 
-  test('end when any kind of evidence breaks, and begin anew', () => {
+  test('are reset when any kind of evidence stops holding', () => {
     const ripe = observed(0, 59_000);
     const back = updateSuspicions(ripe, facts(60_000, { statuses: statuses('a', 'b', 'c') }));
     expect(back).toEqual([]);
@@ -63,7 +63,7 @@ describe('suspicions', () => {
     ],
     ['reached by another node', { peers: [peer('b', { status: 'running' })] }],
     ['heard by the leader', { raft: raftLooks({ mc: 900 }, { mc: 901 }) }],
-    ['ourselves', { ownMemberId: 'mc' }],
+    ['this node’s own', { ownMemberId: 'mc' }],
   ])('are never raised against a member that is %s', (_, changes) => {
     expect(updateSuspicions([], facts(0, changes))).toEqual([]);
   });
@@ -74,7 +74,7 @@ describe('suspicions', () => {
     }
   });
 
-  test('S17: do not count time in which nobody looked', () => {
+  test('S17: do not count time without observations', () => {
     const stopped = updateSuspicions(observed(0, 10_000), facts(70_000));
     expect(stopped).toEqual([{ memberId: 'mc', ground: 'gone', sinceMs: 70_000, lastMs: 70_000 }]);
     expect(dueRemoval(stopped, policy, evidence())).toBeNull();

@@ -72,7 +72,7 @@ describe('S14: the restart lock', () => {
   test('is granted while a member without e2d is healthy, but not while it is down', () => {
     expect(refuseRestart(evidence(mixed))).toBeNull();
     const away = { ...mixed, statuses: statuses('a', 'b') };
-    expect(refuseRestart(evidence(away))?.sentence).toContain('member c is not healthy');
+    expect(refuseRestart(evidence(away))?.sentence).toContain('member c is unhealthy');
   });
 });
 

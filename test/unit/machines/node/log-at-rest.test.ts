@@ -28,7 +28,7 @@ test('S15: a node whose etcd never served announces the log position on its disk
   expect(announcementOf(run.snapshot).log, 'it has written on since').toBeUndefined();
 });
 
-test('S15: an order gives up no writes of this node that the operator was not shown', () => {
+test('S15: a request discards no writes of this node that the operator was not shown', () => {
   const member = { memberId: 'ma', clusterId: 'c1', lineage: 'l1' };
   const data = { kind: 'readable', member: null, logEnd } as const;
   const run = new ChartRun()
@@ -39,11 +39,11 @@ test('S15: an order gives up no writes of this node that the operator was not sh
   const refusal = (ownRevision: number) =>
     refuseRestoreRequest(run.context, { ...order, ownRevision });
   expect(refusal(7)).toBeNull();
-  expect(refusal(6)).toContain('has come to revision 7, and you were shown 6');
+  expect(refusal(6)).toContain('is now at revision 7, but you were shown revision 6');
 
   run.send(probed()).send(probed({ status: silent, linearizable: silent }));
-  expect(refusal(7)).toContain('is not known now');
-  expect(refuseRestoreRequest(run.context, order), 'he was told so').toBeNull();
+  expect(refusal(7)).toContain('is unknown now');
+  expect(refuseRestoreRequest(run.context, order), 'the operator was warned').toBeNull();
 });
 
 /** A node whose etcd has just refused to start, with the result of the check of its files. */
@@ -74,20 +74,20 @@ test('S15: a database with a damaged WAL is announced, and is never discarded un
   expect(told).toMatchObject({ data: 'unreadable', salvage: logEnd });
   expect(told.log, 'older versions would count it as a vote').toBeUndefined();
   expect(decodeAnnouncement(encodeAnnouncement(told) ?? new Uint8Array())).toEqual(told);
-  expect(refuseRestoreRequest(context, fromBackup)).toContain('has come to revision 7');
+  expect(refuseRestoreRequest(context, fromBackup)).toContain('is now at revision 7');
   expect(refuseRestoreRequest(context, { ...fromBackup, ownRevision: 7 })).toBeNull();
 });
 
 test('S1: data counts as unknown while it is being checked', () => {
   const { context, snapshot } = rejected('pending');
   expect(announcementOf(snapshot).data).toBe('unknown');
-  expect(refuseRestoreRequest(context, fromBackup)).toContain('is not known now');
+  expect(refuseRestoreRequest(context, fromBackup)).toContain('is unknown now');
 });
 
 test('S1: after a failed check, only an operator who was shown no revision can discard data', () => {
   const { context, snapshot } = rejected('failed');
   expect(survivorOf(announcementOf(snapshot), false).damage).toBe('unchecked');
-  expect(refuseRestoreRequest(context, fromBackup)).toContain('is not known now');
+  expect(refuseRestoreRequest(context, fromBackup)).toContain('is unknown now');
   expect(
     refuseRestoreRequest(context, { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1' }),
   ).toBeNull();

@@ -36,7 +36,7 @@ function exited(kind: EtcdExitKind): NodeEvent {
 }
 
 describe('the disks are checked before each start of etcd', () => {
-  test('S8: data that is gone is a lost disk, not a first start to be made again', () => {
+  test('S8: missing data is a lost disk, not a first start to repeat', () => {
     const run = settledVoter();
     run.host = hostSurvey();
     run.send(exited('killed')).elapse('restartBackoff');
@@ -140,7 +140,7 @@ describe('the disks are checked before each start of etcd', () => {
 });
 
 describe('missing data may appear later', () => {
-  test('S1: data that cannot be seen is waited for, whatever the cluster says, and found', () => {
+  test('S1: a node waits for data that it cannot inspect, whatever the cluster says', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: known, data: missing }));
     expect(run.state).toContain('awaitingOperator');
     expect(run.context.decision).toMatchObject({ rule: 'S1', command: 'Mount /data.' });
@@ -231,7 +231,7 @@ test('S11: a removed member stands by while the cluster is full, then fills a va
   const run = settledVoter().send(exited('removed-from-cluster')).elapse('restartBackoff');
   run.send(answered('b', 'c', 'd'));
   expect(run.state).toContain('surveying');
-  expect(run.context.decision?.reason).toMatch(/ma was removed .* this node stands by until/);
+  expect(run.context.decision?.reason).toMatch(/ma was removed .* This node is on standby until/);
   expect(run.send(answered('b', 'c')).running).toContain('addLearner');
 });
 
@@ -316,7 +316,7 @@ describe('members that are missing before a restore', () => {
   const triedAgain = (run: ChartRun, code: string) =>
     run.fails('chooseSnapshot', code).elapse('restoreRetry');
 
-  test('S2: get the whole time again once one of them has answered', () => {
+  test('S2: get the full timeout again after one of them responds', () => {
     const run = waiting().elapse('presumeLost');
     expect(triedAgain(run, 'E2D_STORE').send(missing('x', 'y', 'z')).state).toContain('choosing');
     triedAgain(run, 'E2D_DATA_AT_STAKE').send(missing('x', 'y', 'z'));
@@ -324,7 +324,7 @@ describe('members that are missing before a restore', () => {
     expect(run.delayOf('presumeLost')).toBe(1_000);
   });
 
-  test('S2: get the whole time again once they have taken another snapshot', () => {
+  test('S2: get the full timeout again after they take another snapshot', () => {
     const run = triedAgain(waiting().elapse('presumeLost'), 'E2D_STORE');
     const voters = ['x', 'y', 'z'].map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
     const origin = { requiredSize: 3, raftIndex: 9, voters };
@@ -332,7 +332,7 @@ describe('members that are missing before a restore', () => {
     expect(run.send({ type: 'store.read', atMs: 0, reading }).state).toContain('presuming');
   });
 
-  test('S2: get the whole time again once one of them was there', () => {
+  test('S2: get the full timeout again after one of them appears in gossip', () => {
     const run = waiting().elapse('presumeLost');
     const here = [peer('b'), peer('c')];
     const back = peer('x', { data: 'readable', status: 'starting' });
@@ -401,7 +401,7 @@ describe('members that are missing before a restore', () => {
   });
 });
 
-test('S18: an admitted learner whose etcd never started is started, not added anew', () => {
+test('S18: an admitted learner whose etcd never started is started, not added again', () => {
   const learner = identity('a', { memberId: 'mnew', clusterId: 'c1', lineage: 'l1' });
   const run = new ChartRun().done('prepare', prepared({ identity: learner }));
   const unstarted = member('a', { id: 'mnew', name: '', learner: true });

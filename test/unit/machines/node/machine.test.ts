@@ -131,7 +131,7 @@ describe('the five paths', () => {
     expect(served.send(exited('port-taken')).state).toContain('etcd.obstructed');
   });
 
-  test('bootstrap-new: an acknowledgement shows only once it is pinned', () => {
+  test('bootstrap-new: an acknowledgement is announced only after it is persisted', () => {
     const run = new ChartRun().done('prepare', prepared()).send(gossip(peer('b'), peer('c')));
     expect(run.running).toContain('writeIdentity');
     expect(announcementOf(run.snapshot).plan).toBeNull();
@@ -347,7 +347,7 @@ describe('deciding', () => {
     expect(run.context.path).toBe('remove-dead-then-rejoin');
   });
 
-  test('S22: a node of another cluster has no say, as soon as this one knows its own', () => {
+  test('S22: a node of another cluster is ignored, as soon as this one knows its own', () => {
     const [running, readable] = ['running', 'readable'] as const;
     const large = { status: running, data: readable, requiredSize: 5, clusterId: 'c9' };
     const seen = gossip(
@@ -363,7 +363,7 @@ describe('deciding', () => {
     expect(blank.context.strangers.map(({ name }) => name)).toEqual(['x']);
   });
 
-  test('S22: nothing is pinned or launched while another program has its address', () => {
+  test('S22: nothing is pinned or launched while another process uses its address', () => {
     const own = settings('a', { requiredSize: 1 });
     const occupied = 'a:2379 is taken by process 9 (etcd)';
     const run = new ChartRun(own);
@@ -512,7 +512,7 @@ describe('etcd', () => {
     expect(run.input('moveDataAside').cause).toBe('removed');
   });
 
-  test('of another cluster than the identity says is left alone', () => {
+  test('whose cluster ID differs from the identity is left alone', () => {
     const run = new ChartRun()
       .done('prepare', prepared({ identity: known, data: { kind: 'readable', member: null } }))
       .done('launchEtcd', { pid: 7 })
@@ -523,7 +523,9 @@ describe('etcd', () => {
     expect(run.state).toContain('standing.unknown');
     expect(waitingFor(run.snapshot)).toMatchObject({
       rule: 'S22',
-      sentence: expect.stringContaining('is of cluster c2, but this node is of cluster c1'),
+      sentence: expect.stringContaining(
+        'belongs to cluster c2, but this node belongs to cluster c1',
+      ),
     });
   });
 
@@ -580,7 +582,7 @@ describe('standing', () => {
     });
   });
 
-  test('a learner that falls behind in between starts its time anew', () => {
+  test('a learner that falls behind restarts its promotion timer', () => {
     const run = learner()
       .send(observed(0, seen(50)))
       .send(observed(50, seen(500)));
@@ -732,7 +734,7 @@ describe('membership', () => {
     expect(look(121_000).running).toContain('remove');
   });
 
-  test('forgets its suspicions when its own loop stood still (S17)', () => {
+  test('clears its suspicions after its event loop has stalled (S17)', () => {
     const run = suspecting(59_000).send({ type: 'loop.delayed', atMs: 59_500, delayMs: 4_000 });
     expect(run.state).toContain('membership.watching');
     run.send(observed(60_000, { members, statuses: statuses('a', 'b') }));
@@ -749,7 +751,7 @@ describe('membership', () => {
     expect(suspecting(120_000, run).state).toContain('membership.suspecting');
   });
 
-  test('pauses after a change, and stops at the cap until an hour has seen less (S14)', () => {
+  test('pauses after a change, and stops while the hourly limit is reached (S14)', () => {
     const run = suspecting(60_000);
     run.done('changeMembership', { ...admitted, members: [member('a'), member('b')] }, 'remove');
     expect(run.state).toContain('membership.cooldown');
@@ -782,7 +784,7 @@ describe('stopping', () => {
     expect(run.elapse('leaveDeadline').state).toBe('stopped');
   });
 
-  test('keeps etcd when told to (S16)', () => {
+  test('keeps etcd running if configured to (S16)', () => {
     const run = settledVoter(settings('a', { keepEtcdOnExit: true })).send(stop);
     expect(run.running).toEqual(['leaveGossip']);
     expect(run.done('leaveGossip', null).state).toBe('stopped');
@@ -833,7 +835,7 @@ describe('stopping', () => {
       expect(written.plan?.stage).toBe('committed');
     });
 
-    test('stands when there is data, or when the disk cannot be seen (S8)', () => {
+    test('stays recorded if there is data, or if the disk cannot be inspected (S8)', () => {
       const unseen = hostSurvey({ data: { kind: 'unknown', problem: 'no disk' } });
       for (const survey of [withData, unseen]) {
         expect(ended(launchedAlone(), survey).running).toEqual(['leaveGossip']);

@@ -31,7 +31,7 @@ function asking(): ChartRun {
 }
 
 describe('data of a member whose address has changed', () => {
-  test('S22: is not started while nobody says whether the member lives elsewhere', () => {
+  test('S22: is not started while it is unknown whether the member runs elsewhere', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: moved, data }));
     expect(run.state).toBe('active.deciding.surveying');
     expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S22' });
@@ -85,7 +85,7 @@ describe('data of a member whose address has changed', () => {
     },
   );
 
-  test('S22: is never started once it may be a copy, whoever is silent later', () => {
+  test('S22: is never started once it may be a copy, even if the original goes down', () => {
     const refusal = { rule: 'S22', sentence: 'it lives' } as const;
     const run = asking().done('changeMembership', { kind: 'refused', refusal }, 'registerAddress');
     const pinned = run.input('writeIdentity', 'rememberAddress').identity;

@@ -137,7 +137,7 @@ describe('the coordinator of a restore', () => {
     });
   });
 
-  test('never has etcd begin a cluster of its own, should the restored data be gone again', () => {
+  test('never lets etcd create a new cluster, in case the restored data has been lost', () => {
     const run = installing().done('installSnapshot', { movedTo: null });
     expect(run.input('launchEtcd').launch.clusterState).toBe('existing');
   });
@@ -223,7 +223,7 @@ describe('the coordinator of a restore', () => {
     { id: 'mx', peerUrl: 'http://x:2380' },
   ];
 
-  test('S2: looks for the members of the lost cluster once more before it commits', () => {
+  test('S2: probes the members of the lost cluster again before it commits', () => {
     const run = missing().elapse('presumeLost').done('chooseSnapshot', { choice, passedOver: [] });
     confirming(pin(run));
     expect(run.running).not.toContain('pinRestore');
@@ -332,7 +332,7 @@ describe('a participant in a restore', () => {
     expect(run.state).toBe(restoring('staging'));
   });
 
-  test('stages the very snapshot of the plan before it acknowledges', () => {
+  test('stages the exact snapshot of the plan before it acknowledges', () => {
     const run = joined();
     expect(run.input('stageSnapshot').plan).toEqual(plan());
     expect(run.running).not.toContain('chooseSnapshot');
@@ -574,7 +574,9 @@ describe('a rollback of a running cluster', () => {
     test('S2: is cancelled if a node cannot get that version', () => {
       const run = equipping().done('fetchEtcd', '3.4.23', 'fetchForCopy');
       run.send(gossip(mate('b', { ...able, etcdFetched: '3.4.23' }), mate('c', able)));
-      expect(run.elapse('equippingDeadline').context.fault?.message).toContain('c cannot get etcd');
+      expect(run.elapse('equippingDeadline').context.fault?.message).toContain(
+        'c cannot download etcd',
+      );
       expect(run.elapse('restoreRetry').context).toMatchObject({ order: null, pid: 7 });
     });
   });
@@ -638,7 +640,7 @@ describe('a rollback of a running cluster', () => {
     expect(run.context).toMatchObject({ order: null, pid: 7 });
   });
 
-  test('S2: is secured anew where a node was waited for since, or this one stood still', () => {
+  test('S2: gets a new snapshot after waiting for a node, or after this node has stalled', () => {
     const run = staged(pin(confirmed(vouching())));
     const plan = planIn(run);
     const votes = (...names: string[]) =>
@@ -657,7 +659,7 @@ describe('a rollback of a running cluster', () => {
     expect(run.state).toBe(restoring('securing'));
   });
 
-  test('S2: S23: its keys go to another version of etcd only where nothing was written since', () => {
+  test('S2: S23: its keys move to another etcd version only if nothing was written since', () => {
     const copy = { etcdVersion: '3.4.23', ofRevision: 90 };
     const copied = { choice: { ...choice, jumps: 0, copy }, passedOver: [] };
     const run = ordered()
@@ -685,7 +687,7 @@ describe('a rollback of a running cluster', () => {
     expect(run.state).toBe('active.takingBack.moving');
   });
 
-  test('holds the order itself before anything is staged', () => {
+  test('stores the request before anything is staged', () => {
     const run = vouching();
     expect(run.input('vouchForOrder')).toMatchObject({
       isOwn: true,
@@ -737,7 +739,7 @@ describe('a rollback of a running cluster', () => {
     expect(run.state).toBe(restoring('staging'));
   });
 
-  test('S14: a node that is bound to go back removes nobody', () => {
+  test('S14: a node that is bound by a rollback plan removes no member', () => {
     const run = bound({}).send(probed());
     const isGone = ({ name }: Peer) => (name === 'b' ? { liveness: 'failed' as const } : {});
     const spare = peer('d');
@@ -749,7 +751,7 @@ describe('a rollback of a running cluster', () => {
     expect(run.state).toContain('membership.suspecting');
   });
 
-  test('does not ask its cluster whether another one goes back', () => {
+  test('does not ask its cluster about the rollback of another cluster', () => {
     const plan = planIn(staged(pin(confirmed(vouching()))));
     const snapshot = { ...choice, replaces: 'l9' };
     const of = { ...plan, coordinator: 'id-b', snapshot };
@@ -802,7 +804,7 @@ describe('a rollback of a running cluster', () => {
     expect(run.context.identity).toMatchObject({ memberId: null, clusterId: null, lineage: null });
   });
 
-  test('S4: whose etcd could not be stopped does not settle on its old data', () => {
+  test('S4: does not settle on its old data if etcd could not be stopped', () => {
     const run = shuttingOut().fails('stopReplacedEtcd').elapse('restoreRetry');
     expect(run.state).toBe(restoring('staging'));
     expect(run.running).not.toContain('recordCluster');
@@ -840,7 +842,7 @@ describe('a rollback of a running cluster', () => {
   test.each<[string, () => ChartRun]>([
     ['a node is missing', () => settledVoter().send(gossip(mate('b')))],
     [
-      'one does not run',
+      'a node is not running',
       () => settledVoter().send(gossip(mate('b'), mate('c', { status: 'starting' }))),
     ],
     [

@@ -74,9 +74,9 @@ describe('a restored cluster that lost all other disks before it served', () => 
 
   test.each<[string, readonly Peer[]]>([
     ['one is away', [b, { ...c, liveness: 'failed' }]],
-    ['one has data', [b, { ...c, data: 'readable' }]],
-    ['one is about to follow', [b, { ...c, status: 'restoring' }]],
-    ['one goes on with the plan', [b, { ...c, plan: { id: plan.id, stage: 'committed' } }]],
+    ['a peer has data', [b, { ...c, data: 'readable' }]],
+    ['a peer is about to restore', [b, { ...c, status: 'restoring' }]],
+    ['a peer continues with the plan', [b, { ...c, plan: { id: plan.id, stage: 'committed' } }]],
     ['another machine has its address', [b, { ...peer('d'), peerUrl: c.peerUrl }]],
   ])('S2: keeps its data while %s', (_, peers) => {
     expect(left(own, ...peers).state).toContain('active.running');
@@ -90,11 +90,17 @@ test('keeps the data in place if etcd cannot be stopped', () => {
 });
 
 test.each<[string, readonly Peer[]]>([
-  ['another one follows it', [dropped, peer('c', { plan: { id: plan.id, stage: 'committed' } })]],
-  ['the new cluster runs there', [dropped, peer('c', { lineage: plan.id, data: 'readable' })]],
-  ['nobody has data of the old cluster', [emptied, peer('b', { data: 'lost' })]],
-  ['the one that has was removed from it', [{ ...dropped, wasRemoved: true }, emptied]],
-  ['the one that has is gone', [{ ...dropped, liveness: 'failed' }, emptied]],
+  [
+    'another node follows the restore',
+    [dropped, peer('c', { plan: { id: plan.id, stage: 'committed' } })],
+  ],
+  ['the new cluster runs on a peer', [dropped, peer('c', { lineage: plan.id, data: 'readable' })]],
+  ['no peer has data of the old cluster', [emptied, peer('b', { data: 'lost' })]],
+  [
+    'the only peer with old data was removed from the cluster',
+    [{ ...dropped, wasRemoved: true }, emptied],
+  ],
+  ['the only peer with old data is down', [{ ...dropped, liveness: 'failed' }, emptied]],
 ])('does not revert if %s', (_, peers) => {
   expect(restarted(...peers).state).toContain('active.running');
 });

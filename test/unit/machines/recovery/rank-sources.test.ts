@@ -160,7 +160,7 @@ describe('the best recovery source', () => {
     expect(ranked.sources[1]?.unfit).toBe('it has no data yet');
     expect(ranked.sources[2]?.unfit).toContain('it is a learner');
     const whole = rankSources({ survivors: [survivor('c')], snapshots: [older], ...known });
-    expect(whole.sources[1]?.unfit, 'a voter has it all').toBe('it is of lineage l1');
+    expect(whole.sources[1]?.unfit, 'a voter has it all').toBe('it belongs to lineage l1');
     const own = snapshot('own', { lineage: 'l2', revision: 3 });
     const saved = rankSources({ survivors: begun, snapshots: [older, own], ...known });
     expect(saved.best?.source).toMatchObject({ snapshot: { id: 'own' } });
@@ -180,12 +180,12 @@ describe('the best recovery source', () => {
     expect(ranked.best?.source).toMatchObject({ snapshot: { id: 'unproven' } });
     expect(ranked.highest).toBe(850);
     expect(ranked.sources.slice(1).map(({ source, unfit }) => [nameOf(source), unfit])).toEqual([
-      ['b', 'it is of cluster c9'],
+      ['b', 'it belongs to cluster c9'],
       ['c', 'no answer (deadline)'],
-      ['other', 'it is of lineage l9'],
+      ['other', 'it belongs to lineage l9'],
       ['unreadable', 'It is encrypted.'],
-      ['failed', 'its latest proof failed'],
-      ['foreign', 'its revision and lineage are not known beforehand'],
+      ['failed', 'its last restore test failed'],
+      ['foreign', 'its revision and lineage are unknown until it is restored'],
     ]);
   });
 
@@ -195,8 +195,8 @@ describe('the best recovery source', () => {
 
   test.each([
     ['does not answer', silent('b')],
-    ['does not answer, nor say of which cluster it is', { ...silent('b'), clusterId: null }],
-    ['tells no revision', survivor('b', { revision: null })],
+    ['is unreachable, and its cluster is unknown', { ...silent('b'), clusterId: null }],
+    ['reports no revision', survivor('b', { revision: null })],
   ])('S1: is not known while a survivor with data %s', (_, unfathomed) => {
     const ranked = rank([survivor('a'), unfathomed], [snapshot('s')]);
     expect(ranked).toMatchObject({ best: null, unfathomed: [unfathomed] });
@@ -244,7 +244,7 @@ describe('the operator', () => {
   test('is directed to the node with the most data', () => {
     const { code, message, remedy } = refusal(() => chosenSource(ranked, null, unknown, call));
     expect(code).toBe('E2D_RESTORE_REFUSED');
-    expect(message).toBe('The most complete source is the data of b, and not here.');
+    expect(message).toBe('The most complete data is on b, not on this node.');
     expect(remedy).toContain('Run "e2d recover" on b');
   });
 
@@ -258,9 +258,9 @@ describe('the operator', () => {
   test('S1: must name a source while a survivor may have more data', () => {
     const inDoubt = rank([survivor('a'), silent('b')], [snapshot('s')]);
     const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unknown, call));
-    expect(message).toMatch(/^How much data b has is not known/);
+    expect(message).toMatch(/^The latest revision on b is unknown/);
     expect(remedy).toMatch(
-      /^Wait until its etcd answers.* "e2d recover --source this-node", or .* --source ID/,
+      /^Wait until etcd responds there.* "e2d recover --source this-node" .* or pass --source ID/,
     );
     expect(chosenSource(inDoubt, 'this-node', unknown, call)).toMatchObject({ revision: 900 });
   });
@@ -282,7 +282,7 @@ describe('the operator', () => {
   test('cannot choose a source that does not exist', () => {
     const nothing = rank([blank('a')], []);
     expect(refusal(() => chosenSource(nothing, null, unknown, call)).message).toMatch(
-      /^Nothing is left/,
+      /^There is no usable source/,
     );
     expect(refusal(() => chosenSource(nothing, 'this-node', unknown, call)).message).toContain(
       'no answer (deadline)',

@@ -13,12 +13,17 @@ const successor = { clusterId: 'c2', lineage: 'l2' };
 
 describe('S15: the cluster that replaced ours', () => {
   test.each([
-    ['is not there where nobody knows of one', data, [peer('b', { clusterId: 'c1' })], null],
-    ['is told by the machine', former, [], { clusterId: 'c2', lineage: null }],
-    ['has its lineage from another node', former, [heir], successor],
-    ['is told by a node that came of ours', data, [heir], successor],
-    ['is not told by one that is gone', data, [{ ...heir, liveness: 'failed' as const }], null],
-    ['is none that came of another', data, [{ ...heir, parentLineage: 'l7' }], null],
+    ['does not exist if no node knows of one', data, [peer('b', { clusterId: 'c1' })], null],
+    ['is known from the machine’s marker file', former, [], { clusterId: 'c2', lineage: null }],
+    ['gets its lineage from a peer', former, [heir], successor],
+    ['is known from a peer whose lineage descends from ours', data, [heir], successor],
+    ['is not taken from a failed peer', data, [{ ...heir, liveness: 'failed' as const }], null],
+    [
+      'is not a cluster that descends from another lineage',
+      data,
+      [{ ...heir, parentLineage: 'l7' }],
+      null,
+    ],
   ])('%s', (_, own, peers, expected) => {
     expect(successorKnown({ identity: ours, data: own, peers })).toEqual(expected);
   });

@@ -38,7 +38,7 @@ describe('a rollback plan whose coordinator is gone', () => {
     expect(run.context.identity.plan).toBeNull();
   });
 
-  test('S2: is let go of once the cluster serves on without it, whatever it says later', () => {
+  test('S2: is dropped once the cluster keeps serving without it, even if it returns', () => {
     const run = bound({ liveness: 'failed' });
     const seen = { members: [member('a'), member('b'), member('c')], statuses: statuses('a', 'b') };
     run.send(observed(0, seen)).send(observed(9_000, seen));
@@ -66,7 +66,7 @@ describe('a rollback plan whose coordinator is gone', () => {
     expect(alone.state).toContain('active.running');
   });
 
-  test('S2: is not carried out late beside a member that has let go of it, and serves', () => {
+  test('S2: is not carried out after a member has dropped it and is serving', () => {
     const launched = { id: plan.id, stage: 'launched' as const };
     const run = bound({ liveness: 'failed' });
     const back = peer('c', { data: 'readable', plan: launched });
@@ -79,8 +79,12 @@ describe('a rollback plan whose coordinator is gone', () => {
   });
 
   test.each<[string, Partial<Peer>, string]>([
-    ['its coordinator is here', {}, 'the coordinator of the plan is here'],
-    ['it was carried out', { liveness: 'failed', lineage: plan.id }, 'carried the plan out'],
+    ['its coordinator is present', {}, 'only the coordinator of the plan can cancel it'],
+    [
+      'it was carried out',
+      { liveness: 'failed', lineage: plan.id },
+      'has already carried out the plan',
+    ],
   ])('cannot be cancelled while %s', (_, coordinator, refusal) => {
     const run = bound(coordinator);
     expect(refuseRestoreRequest(run.context, callOff)).toContain(refusal);
@@ -101,7 +105,7 @@ describe('a plan for a cluster that is not running yet, whose coordinator is gon
   const snapshot = { id: 's1', sha256: 'f'.repeat(64), revision: 7 };
   test.each([
     ['a new cluster', undefined, 'bootstrappingNew'],
-    ['a lost one that is restored', snapshot, 'restoringFromSnapshot'],
+    ['the restore of a lost cluster', snapshot, 'restoringFromSnapshot'],
   ])('can be cancelled: %s', (_, pinned, state) => {
     const run = acknowledgedBootstrapRun(pinned);
     expect(run.state).toBe(`active.${state}.agreeing`);

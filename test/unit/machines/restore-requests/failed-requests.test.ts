@@ -24,15 +24,15 @@ function expectAsBefore(run: ChartRun): void {
 }
 
 describe('a rollback request that a node cannot carry out', () => {
-  test('S2: ends, with the name of the node: the cluster does not go back hours later', () => {
+  test('S2: is cancelled with the name of the node, so that no rollback starts hours later', () => {
     const run = coordinating().send(mates({ cannotGoBack: true }));
     expect(run.input('writeIdentity', 'withdrawProposal').identity.plan).toBeNull();
     run.writes('withdrawProposal');
     expect(waitingFor(run.snapshot)?.sentence).toContain(
-      'the order is dropped: b cannot get the snapshot ready',
+      'the request is cancelled: b cannot prepare the snapshot',
     );
     run.elapse('restoreRetry');
-    expect(run.context.fault?.message).toContain('b cannot get the snapshot ready');
+    expect(run.context.fault?.message).toContain('b cannot prepare the snapshot');
     expectAsBefore(run);
   });
 
@@ -47,7 +47,7 @@ describe('a rollback request that a node cannot carry out', () => {
     expect(announcementOf(run.snapshot)).toHaveProperty('cannotGoBack', true);
     expect(waitingFor(run.snapshot)).toMatchObject({
       rule: 'S4',
-      sentence: expect.stringMatching(/^c has the cluster go back, .* stageSnapshot failed$/),
+      sentence: expect.stringMatching(/^a rollback was requested on c, .* stageSnapshot failed$/),
     });
     run.send(mates());
     expect(announcementOf(run.snapshot)).not.toHaveProperty('cannotGoBack');
@@ -82,7 +82,7 @@ describe('a rollback request', () => {
     const last = { kind: 'taken', id: 's9', revision: 91, storedBytes: 1, atMs: 0 } as const;
     run.done('takeSnapshot', last, 'secureBeforeRestore').writes('pinRestore');
     expect(run.context.identity.plan?.stage).toBe('committed');
-    expect(refuseRestoreRequest(run.context, callOff)).toContain('all nodes were ready');
+    expect(refuseRestoreRequest(run.context, callOff)).toContain('the plan is already committed');
   });
 
   test.each([
@@ -90,7 +90,7 @@ describe('a rollback request', () => {
     ['has not', () => settledVoter().send(asked())],
   ])('must be cancelled on the node that received it, according to a node that %s', (_, reach) => {
     expect(refuseRestoreRequest(reach().context, callOff)).toContain(
-      'run "e2d restore --call-off" on c',
+      'Run "e2d restore --call-off" on c',
     );
   });
 

@@ -21,14 +21,14 @@ function running(...others: readonly string[]) {
 
 test('a rollback requires every node of the cluster', () => {
   expect(refuseRestoreRequest(seeing('b', 'c'), order)).toBeNull();
-  expect(refuseRestoreRequest(seeing('b'), order)).toContain('2 of 3 nodes run (missing: c)');
+  expect(refuseRestoreRequest(seeing('b'), order)).toContain(
+    '2 of 3 nodes are running (missing: c)',
+  );
 });
 
 test('refuses a request for another lineage', () => {
   const foreign = { ...order, lineage: 'l9' };
-  expect(refuseRestoreRequest(seeing('b', 'c'), foreign)).toContain(
-    'the cluster here is of lineage l1',
-  );
+  expect(refuseRestoreRequest(seeing('b', 'c'), foreign)).toContain('this cluster has lineage l1');
 });
 
 test('S2: keys are copied only if every node supports it and the database is not full', () => {
@@ -38,7 +38,7 @@ test('S2: keys are copied only if every node supports it and the database is not
   const mixed = running('b', 'c');
   const peers = [...mixed.context.peers.filter(({ name }) => name === 'b'), older];
   mixed.send({ type: 'gossip.changed', atMs: 1, peers });
-  expect(refuseRestoreRequest(mixed.context, copying)).toContain('the e2d on c is too old');
+  expect(refuseRestoreRequest(mixed.context, copying)).toContain('e2d on c is too old');
   expect(refuseRestoreRequest(mixed.context, order), 'an older one can go back').toBeNull();
   const full = running('b', 'c').send(probed({ alarms: ['nospace'] }));
   expect(refuseRestoreRequest(full.context, copying)).toContain('the database is full');

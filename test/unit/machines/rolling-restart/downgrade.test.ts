@@ -36,7 +36,7 @@ function inItsTurn(): ChartRun {
     .done('stopEtcd', null, 'endBeforeRestart');
 }
 
-test('S23: an earlier minor version starts only after etcd has taken its data there', () => {
+test('S23: an earlier minor version starts only after etcd has downgraded its data', () => {
   const run = last();
   expect(run.input('lowerStorage')).toMatchObject({ minor: '3.5', isBegun: false });
   expect(run.running).not.toContain('takeTurn');

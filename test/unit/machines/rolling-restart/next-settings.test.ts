@@ -82,10 +82,10 @@ describe('settings are refused', () => {
     [{ 'heartbeat-interval': '500' }, 'five times'],
     [{ 'election-timeout': '60000' }, 'at most 50000'],
     [{ 'heartbeat-interval': '1s' }, 'numbers of milliseconds'],
-    [{ 'max-request-bytes': '512' }, '262144 or more'],
-    [{ 'max-txn-ops': '1' }, '64 or more'],
+    [{ 'max-request-bytes': '512' }, 'at least 262144'],
+    [{ 'max-txn-ops': '1' }, 'at least 64'],
     [{ 'max-txn-ops': 'abc' }, '--max-txn-ops must be a number, not "abc"'],
-    [{ 'listen-metrics-urls': 'http://10.0.0.5:9000' }, 'from machine to machine'],
+    [{ 'listen-metrics-urls': 'http://10.0.0.5:9000' }, 'is specific to each machine'],
   ])('%j', (flags, why) => {
     expect(refuseSettings(flags)).toContain(why);
   });

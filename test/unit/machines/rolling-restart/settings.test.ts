@@ -54,7 +54,7 @@ function seen(run: ChartRun, others: Told, answering = names): ChartRun {
 describe('S25: cluster-wide etcd settings', () => {
   test('need a restart, for which a member requests the restart lock', () => {
     const run = leader({ settingsMark: mark });
-    expect(run.input('takeTurn').reason.sentence).toContain('by an operator’s order');
+    expect(run.input('takeTurn').reason.sentence).toContain('an operator requested');
   });
 
   test('restart etcd with the restart as the reason, not the decision at start-up', () => {
@@ -85,7 +85,7 @@ describe('S25: cluster-wide etcd settings', () => {
     expect(run.running).toContain('takeTurn');
   });
 
-  test('go no further once etcd has refused them somewhere', () => {
+  test('stop rolling out once etcd has rejected them on any member', () => {
     const run = leader({ settingsMark: mark, refusedSettings: mark });
     expect(run.running).not.toContain('takeTurn');
   });
@@ -139,7 +139,7 @@ describe('S25: cluster-wide etcd settings', () => {
     };
     expect(restarted(wanted).running, 'it was the last one').toContain('yieldTurn');
     const run = restarted({ flags: {}, version: '3.7.4', via: ['3.6.15'] });
-    expect(run.running, 'the way goes on').not.toContain('yieldTurn');
+    expect(run.running, 'the restart continues').not.toContain('yieldTurn');
     expect(run.elapse('trial').running).toContain('yieldTurn');
     const silent = { code: 'unavailable', message: 'nobody answers' };
     const lost = restarted({ flags: {}, version: '3.7.4', via: ['3.6.15'] });

@@ -36,9 +36,12 @@ const alone = () => among({ members: ['a'], healthy: ['a'] });
 
 describe('a final snapshot is taken before the shutdown', () => {
   test.each<[string, Others]>([
-    ['of the only voter', { members: ['a'], healthy: ['a'] }],
-    ['of one of two that are left of three', { healthy: ['a', 'b'] }],
-    ['of one of three, while another stops', { healthy: ['a', 'b', 'c'], stopping: ['c'] }],
+    ['on the only voter', { members: ['a'], healthy: ['a'] }],
+    ['on one of the two remaining voters of three', { healthy: ['a', 'b'] }],
+    [
+      'on one of three voters, while another is stopping',
+      { healthy: ['a', 'b', 'c'], stopping: ['c'] },
+    ],
   ])('%s', (_, others) => {
     const run = among(others).send(stop);
     expect(run.running).toEqual(['takeLastSnapshot']);
@@ -60,8 +63,8 @@ describe('a final snapshot is taken before the shutdown', () => {
 
 describe('the shutdown does not wait for a snapshot', () => {
   test.each<[string, Others]>([
-    ['where quorum stays', { healthy: ['a', 'b', 'c'] }],
-    ['where there is no store', { healthy: ['a'], own: { snapshots: null } }],
+    ['if quorum remains', { healthy: ['a', 'b', 'c'] }],
+    ['if there is no backup store', { healthy: ['a'], own: { snapshots: null } }],
   ])('%s', (_, others) => {
     expect(among(others).send(stop).running).toEqual(['handOverLeadership']);
   });
@@ -100,7 +103,7 @@ test.each<[string, (run: ChartRun) => ChartRun, string]>([
     expect(told()).toMatchObject([
       {
         level: 'warn',
-        sentence: expect.stringContaining('what was written after the newest one in the store'),
+        sentence: expect.stringContaining('Writes since the latest snapshot may exist only'),
       },
     ]);
     expect(told()).toEqual([]);
@@ -113,6 +116,6 @@ test('the log names the snapshot that was taken', () => {
   tell({ snapshot: run.snapshot, event: stop });
   run.done('takeSnapshot', taken, 'takeLastSnapshot');
   expect(tell({ snapshot: run.snapshot, event: run.events.at(-1) ?? stop })).toMatchObject([
-    { level: 'info', sentence: expect.stringContaining('s1, of revision 900') },
+    { level: 'info', sentence: expect.stringContaining('s1 (revision 900)') },
   ]);
 });

@@ -63,7 +63,7 @@ describe('joining members of other etcd versions (S23)', () => {
   });
 
   test.each([
-    ['3.5.30', beside('3.6.0', '3.6.14', '3.6.14'), /cannot join.*--etcd-version 3\.6/],
+    ['3.5.30', beside('3.6.0', '3.6.14', '3.6.14'), /too old to join.*--etcd-version 3\.6/],
     ['3.6.14', beside('3.5.0', '3.5.30', '3.5.16'), /3\.5\.16.*3\.5\.26/],
     ['3.6.14', beside('3.4.0', '3.4.31'), /3\.5 first/],
   ])('%s does not join %j', (own, cluster, why) => {

@@ -26,19 +26,19 @@ describe('known problems of an etcd version', () => {
 
   test.each([
     ['3.5.2', /may lack writes/],
-    ['3.5.4', /one member may lose a write/],
-    ['3.5.30', /listed as a voter/],
+    ['3.5.4', /single-member cluster may lose a write/],
+    ['3.5.30', /wrongly show it as a voter/],
     ['3.5.29', /while another one is down/],
-    ['3.6.4', /defragmentation spoils/],
-    ['3.4.37', /defragmentation spoils/],
-    ['3.4.41', /read with old data/],
-    ['3.4.45', /listed as a voter/],
+    ['3.6.4', /defragmentation corrupts/],
+    ['3.4.37', /defragmentation corrupts/],
+    ['3.4.41', /may serve stale reads/],
+    ['3.4.45', /wrongly show it as a voter/],
     ['3.6.3', /fail to restart/],
     ['3.5.12', /slow watcher/],
     ['3.4.31', /revision of a member may decrease/],
     ['3.5.15', /compacts at the revision/],
     ['3.5.17', /starts at the compaction revision/],
-    ['3.4.45', /no more fixes.* since 2026-06-01/],
+    ['3.4.45', /end of life on 2026-06-01, and gets no bug or security fixes/],
   ])('in %s: %s', (version, sentence) => {
     const told = knownProblemsOf(version).map((finding) => finding.sentence);
     expect(told).toContainEqual(expect.stringMatching(sentence));

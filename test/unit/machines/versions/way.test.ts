@@ -25,9 +25,9 @@ describe('the upgrade or downgrade path between etcd versions', () => {
   });
 
   test.each([
-    ['3.5.33', '3.4.44', 'which has no way down'],
-    ['3.6.14', '3.4.44', 'no etcd 3.5 is known'],
-    ['3.4.23', '3.6.14', 'no etcd 3.5 is known'],
+    ['3.5.33', '3.4.44', 'does not support a downgrade'],
+    ['3.6.14', '3.4.44', 'etcd 3.5, but no release of it is known'],
+    ['3.4.23', '3.6.14', 'etcd 3.5, but no release of it is known'],
   ])('does not exist from %s to %s', (from, to, why) => {
     const known = (minor: string) => (minor === '3.5' ? null : newestOf(minor));
     expect(versionPathBetween(from, to, known)).toMatchObject({
