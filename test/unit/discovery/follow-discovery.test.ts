@@ -59,7 +59,7 @@ test('S1: a failing source keeps its last result, is logged once, and is retried
   expect(found).toEqual(Array(4).fill(['10.0.0.1:7980']));
   expect(pauses).toEqual([0, 60_000, 5_000, 10_000, 20_000]);
   expect(told).toEqual([
-    'exec finds 10.0.0.1:7980.',
+    'exec found 10.0.0.1:7980.',
     expect.stringContaining('--peer-discovery exec failed'),
   ]);
   // S20: the warning contains neither the command nor its output.
@@ -75,7 +75,7 @@ test.each([
 ])('S20: the output "%s" of a command is not logged', async (printed) => {
   const { found, told, watch, turn } = follow([`echo; echo '${printed}'`]);
   await turn();
-  expect(watch.warnings().join()).toMatch(/The command prints /);
+  expect(watch.warnings().join()).toMatch(/The command printed /);
   expect([...told, ...found, ...watch.warnings()].join()).not.toMatch(/hunter2|denied/);
 });
 
@@ -93,7 +93,7 @@ test('S1: a source is unanswered until it answers, and again while it fails', as
   expect(watch.warnings()).toHaveLength(1);
   expect(watch.unanswered()).toEqual([]);
   await turn();
-  expect(watch.unanswered()).toEqual([expect.stringContaining('exec cannot tell')]);
+  expect(watch.unanswered()).toEqual([expect.stringContaining('exec failed')]);
 });
 
 test('warns while a source lists a different address of this machine', async () => {
@@ -106,7 +106,7 @@ test('warns while a source lists a different address of this machine', async () 
   const warning = expect.stringContaining(
     'lists this machine as 10.1.0.1, but the node advertises',
   );
-  expect(told).toEqual([expect.stringContaining('finds'), warning]);
+  expect(told).toEqual([expect.stringContaining('found'), warning]);
   expect(watch.warnings()).toEqual([warning]);
   await turn();
   expect(told).toHaveLength(2);

@@ -63,15 +63,15 @@ test('types follow from the columns', () => {
 
 test('modifiers inside a nested column are refused, because they would have no effect', () => {
   // @ts-expect-error
-  expect(() => object({ ssn: text().encrypted() })).toThrow('can be encrypted');
+  expect(() => object({ ssn: text().encrypted() })).toThrow('cannot be encrypted');
   // @ts-expect-error
-  expect(() => list(text().optional().encrypted())).toThrow('can be encrypted');
+  expect(() => list(text().optional().encrypted())).toThrow('cannot be encrypted');
   // @ts-expect-error
-  expect(() => object({ id: serial() })).toThrow('can be primary');
+  expect(() => object({ id: serial() })).toThrow('cannot be primary');
   // @ts-expect-error
-  expect(() => list(text().unique())).toThrow('can be unique');
+  expect(() => list(text().unique())).toThrow('cannot be unique');
   // @ts-expect-error
-  expect(() => list(text().index())).toThrow('can be indexed');
+  expect(() => list(text().index())).toThrow('cannot be indexed');
 });
 
 test('a table can be rebuilt from its stored description', () => {

@@ -59,7 +59,7 @@ describe('version compatibility in a pool', () => {
       who: 'b',
     },
   ])('$what: conflict', ({ nodes, who }) => {
-    expect(versionConflict(nodes)).toMatch(new RegExp(`^node ${who} speaks`));
+    expect(versionConflict(nodes)).toMatch(new RegExp(`^node ${who} uses .*version`));
   });
 });
 

@@ -104,7 +104,7 @@ describe('gossip keys from a file', () => {
     expect(told('warn')).toEqual(['still using the previous gossip keys']);
     expect(keys.warnings()).toEqual([expect.stringContaining('Line 1')]);
     await rm(path);
-    await look(() => problem().includes('cannot be read'));
+    await look(() => problem().includes('Cannot read'));
     expect(told('warn')).toHaveLength(2);
     await put(lines(oldKey, newKey), 0o644);
     await look(() => problem().includes('0644'));

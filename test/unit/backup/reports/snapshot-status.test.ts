@@ -93,7 +93,7 @@ describe('an operator is warned', () => {
     ]);
     run.elapse('snapshotRetry').fails('takeSnapshot');
     expect(snapshotReport(run.snapshot, clock(0))).toMatchObject({ state: 'failing', failures: 2 });
-    expect(warningsOf(run)[0]).toMatch(/^the latest 2 snapshots failed/);
+    expect(warningsOf(run)[0]).toMatch(/^the last 2 snapshots failed/);
     run.elapse('snapshotRetry').done('takeSnapshot', taken);
     expect(warningsOf(run)).toEqual([]);
   });

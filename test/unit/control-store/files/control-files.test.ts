@@ -31,8 +31,8 @@ describe('the cluster spec', () => {
 
   test.each([
     ['', 'is not valid JSON'],
-    ['{"memberCount":3,"quarantine":true}', 'is not what etcd-manager writes'],
-    ['{"memberCount":-3}', 'is not what etcd-manager writes'],
+    ['{"memberCount":3,"quarantine":true}', 'does not match what etcd-manager writes'],
+    ['{"memberCount":-3}', 'does not match what etcd-manager writes'],
   ])('is unreadable if it is damaged or from a later version: %s', async (text, problem) => {
     const { spec: found, problems } = await read({ [specKey]: text });
     expect(found).toBe('unreadable');

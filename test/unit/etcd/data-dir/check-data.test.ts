@@ -44,7 +44,7 @@ const invalid = 'not a valid etcd database';
 
 test.each([
   ['is empty', Buffer.alloc(0), 'empty'],
-  ['is zeroed', Buffer.alloc(3 * pageBytes), 'headers'],
+  ['is zeroed', Buffer.alloc(3 * pageBytes), 'header pages'],
   ['is truncated', database(zeroed).subarray(0, 9_000), 'it has 9000 bytes'],
   ['has a zeroed page', database(zeroed).fill(0, 2 * pageBytes), 'page 2 is invalid'],
   ['has a zeroed bucket', database(zeroed), invalid],

@@ -8,12 +8,12 @@ import { scriptedEndpoint } from '../scripted-endpoint.ts';
 test.each<[string, EtcdEndpoint['usersMark'], string, string | null]>([
   ['authentication is off', async () => '1', 'corrupt', null],
   ['etcd before 3.5 does not report it', async () => null, 'corrupt', null],
-  ['authentication is on', async () => '5 on', 'corrupt', 'requires authentication'],
+  ['authentication is on', async () => '5 on', 'corrupt', 'authentication is enabled'],
   [
     'etcd lets only root ask',
     () => Promise.reject(new EtcdFault('permission', 'permission denied')),
     'corrupt',
-    'requires authentication',
+    'authentication is enabled',
   ],
   ['the database is full', async () => '1', 'nospace', 'the database is full'],
 ])('S2: checks whether clients can be locked out for a copy: %s', async (...given) => {

@@ -66,14 +66,14 @@ test('every kind but those that need no log has real logs', () => {
 
 describe('the exit message', () => {
   test.each([
-    ['port-taken', 'client', /cannot listen on 127\.[\d.]+:2379: another process/],
-    ['port-taken', 'peer', /cannot listen on 127\.[\d.]+:2380: another process/],
+    ['port-taken', 'client', /cannot listen on 127\.[\d.]+:2379: the address is already in use/],
+    ['port-taken', 'peer', /cannot listen on 127\.[\d.]+:2380: the address is already in use/],
     ['bad-flags', 'unknown', /flag -no-such-flag/],
     ['bad-flags', 'int', /"many" for --snapshot-count/],
     ['bad-flags', 'value', /invalid duration "soon"/],
-    ['bad-flags', 'tls', /cannot read \/nonexistent\/c\.pem/],
+    ['bad-flags', 'tls', /cannot read the file \/nonexistent\/c\.pem/],
     ['bad-flags', 'noip', /203\.0\.113\.9:2380: the address does not belong to this machine/],
-    ['newer-data', 'from-3.6', /written by etcd 3\.6 and cannot be used by etcd 3\.5\.30/],
+    ['newer-data', 'from-3.6', /written by etcd 3\.6, and etcd 3\.5\.30 cannot use it/],
     ['corrupt-data', 'corrupt-db-garbage', /This member's database/],
     ['corrupt-data', 'corrupt-db-emptied', /This member's database/],
     ['corrupt-data', 'corrupt-wal-middle', /This member's WAL/],

@@ -53,7 +53,7 @@ test('names the members that differ', () => {
   expect(differencesOf([view, b])).toEqual([]);
   const silent = { ...view, name: 'c', revision: null, leader: null, hash: null };
   expect(differencesOf([view, { ...b, leader: 'b', hash: 6 }, silent])).toEqual([
-    'c does not answer',
+    'c is unreachable',
     'the members follow different leaders (a: a; b: b)',
     'the members have different data at the same revision (a: 5; b: 6)',
     'no majority of members has the same data, so e2d cannot tell which data is correct',

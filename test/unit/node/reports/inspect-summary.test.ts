@@ -51,11 +51,11 @@ test.each([
   [probed({ ...healthyProbe, status: fault }), 'etcd is unresponsive (unavailable)'],
   [
     observed(0, { members: [member('a'), nameless], statuses: statuses('a') }),
-    '1 of 2 members respond, not mx; a leads; learners: mx',
+    '1 of 2 members respond (unreachable: mx); a is the leader; learners: mx',
   ],
   [
     observed(0, { members: [member('a')], statuses: {} }),
-    '0 of 1 members respond, not a; no leader',
+    '0 of 1 members respond (unreachable: a); no leader',
   ],
   [{ type: 'etcd.exited', reason: { kind: 'killed', sentence: 'it was killed' } }, 'it was killed'],
   [{ type: 'loop.delayed', delayMs: 900 }, 'the event loop stalled for 900 ms'],

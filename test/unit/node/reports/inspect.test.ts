@@ -202,7 +202,7 @@ describe('the recent steps', () => {
       id: 'launchEtcd',
       reason: { rule: 'S9', sentence: expect.any(String) },
     });
-    expect(recent[10]?.summary).toBe('2 of 3 members respond, not c; a leads');
+    expect(recent[10]?.summary).toBe('2 of 3 members respond (unreachable: c); a is the leader');
     expect(recent[9]?.summary).toBe('gossip shows b running, c failed');
   });
 

@@ -164,9 +164,9 @@ test('logs where etcd serves, which member leads and which members join', () => 
   // The removal is observed first, and then a stale list that was requested before it.
   note(run.send(seen(4, member('a'))));
   note(run.send(seen(5, member('a'), member('n4'))));
-  expect(lines.filter((line) => /serves|leads|joined/.test(line))).toEqual([
+  expect(lines.filter((line) => /is serving|is the leader|joined/.test(line))).toEqual([
     expect.stringMatching(/^info etcd \S+ is serving clients at http:\/\/a:2379\.$/),
-    'info a leads.',
+    'info a is the leader.',
     'info n4 at http://n4:2380 joined as a learner, and is catching up.',
     'info n4 at http://n4:2380 joined as a voter.',
   ]);

@@ -29,7 +29,7 @@ test('the message gives the remaining time, the operator and the reason', () => 
     {
       level: 'warn',
       sentence: expect.stringMatching(
-        /^the cluster is paused for another 2h by ann@db1 \(moving racks\): /,
+        /^the cluster is paused for another 2h by ann@db1 \(moving racks\)\. /,
       ),
     },
   ]);

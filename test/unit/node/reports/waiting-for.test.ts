@@ -178,7 +178,7 @@ describe('a waiting node reports the reason and the rule', () => {
       const stuck = lost('a').send(gossip(peer('b', { ...back, needsOperator: true })));
       expect(waitingFor(stuck.snapshot)).toMatchObject({ command: recover });
       expect(waitingFor(lost('a', 'b').snapshot)).toMatchObject({
-        sentence: expect.stringContaining('a and b answer'),
+        sentence: expect.stringContaining('enough voters respond (a and b)'),
         command: null,
       });
     });
@@ -198,7 +198,7 @@ describe('a waiting node reports the reason and the rule', () => {
       for (const [run, trouble] of cases) {
         expect(waitingFor(run.send(serving).snapshot)).toEqual({
           rule: null,
-          sentence: `${trouble}; ${word}`,
+          sentence: `${trouble}. ${word}`,
           command: null,
         });
       }
