@@ -24,7 +24,7 @@ export interface Kind<T> {
 
 /** The longest duration allowed, in milliseconds: Node's timers cannot wait much longer. */
 const longestMs = 576 * 3_600_000;
-const longestAgeMs = 100 * 365 * 24 * 3_600_000;
+export const longestAgeMs = 100 * 365 * 24 * 3_600_000;
 const noControlCharacters = /^\P{Cc}+$/u;
 
 export const text: Kind<string> = {
@@ -91,17 +91,23 @@ export function integerOf<const T extends number>(...values: readonly T[]): Kind
   };
 }
 
-/** A duration in milliseconds. */
-export function duration(leastMs: number): Kind<number> {
-  const range = `from ${formatDuration(leastMs)} to ${formatDuration(longestMs)}`;
+/** A duration in milliseconds within the given limits, which `allowed` describes. */
+export function durationWithin(leastMs: number, mostMs: number, allowed: string): Kind<number> {
   return {
-    allowed: `a duration ${range}, such as ${leastMs <= 500 ? '500ms, ' : ''}30s, 5m or 1h30m`,
+    allowed,
     placeholder: 'DURATION',
     parse: (given) => {
       const value = parseDurationMs(given);
-      return value !== undefined && value >= leastMs && value <= longestMs ? value : undefined;
+      return value !== undefined && value >= leastMs && value <= mostMs ? value : undefined;
     },
   };
+}
+
+/** A duration in milliseconds. */
+export function duration(leastMs: number): Kind<number> {
+  const range = `from ${formatDuration(leastMs)} to ${formatDuration(longestMs)}`;
+  const examples = `${leastMs <= 500 ? '500ms, ' : ''}30s, 5m or 1h30m`;
+  return durationWithin(leastMs, longestMs, `a duration ${range}, such as ${examples}`);
 }
 
 /** A duration in milliseconds, or 0 for off. `isOff` matches the words that mean off. */
@@ -118,14 +124,11 @@ export function durationOrOff(leastMs: number, isOff = /^off$/): Kind<number> {
 export const offOrZero = /^(off|0[a-z]*)$/;
 
 /** An age in milliseconds. No timer waits for it, so it may be years. */
-export const age: Kind<number> = {
-  allowed: 'a duration from 0 to 100y, such as 90m, 12h, 7d or 1y',
-  placeholder: 'DURATION',
-  parse: (given) => {
-    const value = parseDurationMs(given);
-    return value !== undefined && value <= longestAgeMs ? value : undefined;
-  },
-};
+export const age = durationWithin(
+  0,
+  longestAgeMs,
+  'a duration from 0 to 100y, such as 90m, 12h, 7d or 1y',
+);
 
 export const toggle: Kind<boolean> = {
   allowed: 'true or false',

@@ -7,8 +7,7 @@ import { type ClusterObservation, probeCluster } from '../../etcd/membership/han
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { commandLineWith } from '../output/command-line.ts';
-import { confirm } from '../output/confirm.ts';
+import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';
 import { untilStopped } from '../session.ts';
 import type { FoundEtcd } from './find-etcd.ts';
@@ -49,7 +48,9 @@ export async function run(invocation: Invocation): Promise<number> {
       const running = isRunning ? await own.status({ signal, timeoutMs: 5_000 }) : null;
       enforcePreflight(await checkAdoption(plan, { running, terminal, signal }), terminal.err);
       if (isOn('dry-run', invocation)) return 0;
-      await askFor(plan, invocation, signal);
+      const name = plan.config.name ?? '';
+      const sentence = `e2d will manage ${name} from now on.`;
+      await confirmUnlessYes({ sentence, word: name }, invocation, signal);
       const restarted = endpoints.at(plan.config.urls.clientAdvertise);
       await adopt(plan, { own, restarted, seen, look, signal });
       terminal.out(sanitizeLines(renderDone(plan, seen)));
@@ -57,22 +58,6 @@ export async function run(invocation: Invocation): Promise<number> {
     } finally {
       endpoints.close();
     }
-  });
-}
-
-async function askFor(
-  { config }: AdoptionPlan,
-  invocation: Invocation,
-  signal: AbortSignal,
-): Promise<void> {
-  if (isOn('yes', invocation)) return;
-  const name = config.name ?? '';
-  await confirm({
-    sentence: `e2d will manage ${name} from now on.`,
-    word: name,
-    command: commandLineWith('--yes', invocation),
-    terminal: invocation.terminal,
-    signal,
   });
 }
 

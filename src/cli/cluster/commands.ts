@@ -1,5 +1,11 @@
-import { parseDurationMs } from '../../config/durations.ts';
-import { integerOf, type Kind, matching, text, toggle } from '../../config/kinds.ts';
+import {
+  durationWithin,
+  integerOf,
+  type Kind,
+  matching,
+  text,
+  toggle,
+} from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import { etcdVersion } from '../../config/options.ts';
 import type { Command } from '../command.ts';
@@ -7,14 +13,7 @@ import { json } from '../common-flags.ts';
 import { clusterFlags } from './cluster-flags.ts';
 
 /** A pause must expire, in case the operator forgets to resume. */
-const lengthKind: Kind<number> = {
-  allowed: 'a duration from 1s to 1d, such as 30m or 2h',
-  placeholder: 'DURATION',
-  parse: (given) => {
-    const lengthMs = parseDurationMs(given) ?? 0;
-    return lengthMs >= 1_000 && lengthMs <= 86_400_000 ? lengthMs : undefined;
-  },
-};
+const lengthKind = durationWithin(1_000, 86_400_000, 'a duration from 1s to 1d, such as 30m or 2h');
 
 /** Parses `heartbeat-interval=300 quota-backend-bytes=`. An empty value unsets the flag. */
 const sharedFlags: Kind<Readonly<Record<string, string>>> = {

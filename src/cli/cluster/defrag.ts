@@ -21,14 +21,12 @@ import type { ClusterDeps } from '../../etcd/membership/locked-work.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
-import { commandLineWith } from '../output/command-line.ts';
-import { confirm } from '../output/confirm.ts';
+import { confirmUnlessYes } from '../output/confirm.ts';
 import { table } from '../output/table.ts';
-import { isOn, refuseBadFlags } from '../own-flags.ts';
-import { inSession, type Session } from '../session.ts';
+import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
 import { selectMember } from './member-meant.ts';
-import { type Reached, throughQuorum } from './through-quorum.ts';
+import { type ClusterCall, inCluster, type Reached } from './through-quorum.ts';
 
 /** What `--json` prints. */
 interface DefragmentationReport {
@@ -41,20 +39,14 @@ interface DefragmentationReport {
 }
 
 export async function run(invocation: Invocation): Promise<number> {
-  refuseBadFlags(invocation);
-  return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (etcd, bounds, known) => {
-      await defragmentSelected({ etcd, bounds, known }, invocation, session);
-      return 0;
-    }),
-  );
+  return inCluster(invocation, async (call) => {
+    await defragmentSelected(call);
+    return 0;
+  });
 }
 
-async function defragmentSelected(
-  reached: Reached,
-  invocation: Invocation,
-  session: Session,
-): Promise<void> {
+async function defragmentSelected(call: ClusterCall): Promise<void> {
+  const { etcd, known, invocation, session } = call;
   const { terminal } = invocation;
   const isJson = isOn('json', invocation);
   const tell = (lines: readonly string[]) => {
@@ -63,24 +55,20 @@ async function defragmentSelected(
   const report = (found: DefragmentationReport) => {
     if (isJson) terminal.out(`${JSON.stringify(found, null, 2)}\n`);
   };
-  const { etcd, known } = reached;
   const cluster = { own: etcd, endpoints: known.endpoints };
   const databases = await measureDatabases(cluster, session.signal);
-  if (!isJson) tell([...databaseLines(databases), ...(await liveDataLines(reached))]);
-  const meant = await selectDatabases(databases, invocation.args, reached);
+  if (!isJson) tell([...databaseLines(databases), ...(await liveDataLines(call))]);
+  const meant = await selectDatabases(databases, invocation.args, call);
   if (meant.length === 0) tell(['No member has much space to reclaim. Nothing to do.']);
-  const deps = depsOf(reached, session);
+  const deps = depsOf(call);
   const findings = meant.length === 0 ? [] : await preflightDefragmentation(meant, deps);
   const isLast =
     meant.length === 0 || isOn('dry-run', invocation) || blockersIn(findings).length > 0;
   if (isLast) report({ databases, done: [], findings });
   enforcePreflight(findings, terminal.err);
   if (isLast) return;
-  if (!isOn('yes', invocation)) {
-    const command = commandLineWith('--yes', invocation);
-    const question = { sentence: costInWords(meant), word: 'defrag', command, terminal };
-    await confirm({ ...question, signal: session.signal });
-  }
+  const question = { sentence: costInWords(meant), word: 'defrag' };
+  await confirmUnlessYes(question, invocation, session.signal);
   const outcome = await carryOut(meant, deps, tell);
   report({ databases, done: outcome.members, findings });
   if (outcome.obstacle !== undefined) throw heldUp(outcome.obstacle);
@@ -141,7 +129,7 @@ function longestOf(databases: readonly MemberDatabase[]): number {
   return Math.max(...databases.map(({ expectedMs }) => expectedMs));
 }
 
-function depsOf({ etcd, known }: Reached, session: Session): ClusterDeps {
+function depsOf({ etcd, known, session }: ClusterCall): ClusterDeps {
   return {
     endpoint: etcd,
     endpoints: known.endpoints,

@@ -10,11 +10,10 @@ import { lastRequestedSettings } from '../../../machines/rolling-restart/next-se
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
-import { refuseBadFlags } from '../own-flags.ts';
-import { inSession } from '../session.ts';
-import { setSettings } from './set-settings.ts';
+import { requestSettingsChange } from './order-settings.ts';
+import { flagChange } from './set-settings.ts';
 import { refuseBlockedSize, setSize } from './set-size.ts';
-import { throughQuorum } from './through-quorum.ts';
+import { inCluster } from './through-quorum.ts';
 
 const documentSchema = z.strictObject({
   size: z.literal([1, 3, 5, 7]),
@@ -32,28 +31,24 @@ interface Wanted {
 
 /** Opens the cluster's desired state in an editor, and requests the changes made there. */
 export async function run(invocation: Invocation): Promise<number> {
-  refuseBadFlags(invocation);
-  return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (etcd, bounds, known) => {
-      const { record } = await readOrders(etcd, bounds);
-      const before = { size: seatsOf(record), etcd: lastRequestedSettings(record).flags };
-      const after = await edited(before, editorIn(session.environment.env));
-      const reached = { etcd, bounds, known };
-      const removed = Object.keys(before.etcd).filter((flag) => !(flag in after.etcd));
-      const changes = Object.fromEntries([
-        ...removed.map((flag) => [flag, '']),
-        ...Object.entries(after.etcd).filter(([flag, value]) => before.etcd[flag] !== value),
-      ]) as EtcdSettings['flags'];
-      const isSame = after.size === before.size && Object.keys(changes).length === 0;
-      if (isSame) invocation.terminal.out('Nothing was changed.\n');
-      if (Object.keys(changes).length > 0) {
-        if (after.size !== before.size) await refuseBlockedSize(after.size, reached);
-        await setSettings(changes, invocation, session, reached);
-      }
-      if (after.size !== before.size) await setSize(after.size, invocation, session, reached);
-      return 0;
-    }),
-  );
+  return inCluster(invocation, async (call) => {
+    const { record } = await readOrders(call.etcd, call.bounds);
+    const before = { size: seatsOf(record), etcd: lastRequestedSettings(record).flags };
+    const after = await edited(before, editorIn(call.session.environment.env));
+    const removed = Object.keys(before.etcd).filter((flag) => !(flag in after.etcd));
+    const changes = Object.fromEntries([
+      ...removed.map((flag) => [flag, '']),
+      ...Object.entries(after.etcd).filter(([flag, value]) => before.etcd[flag] !== value),
+    ]) as EtcdSettings['flags'];
+    const isSame = after.size === before.size && Object.keys(changes).length === 0;
+    if (isSame) invocation.terminal.out('Nothing was changed.\n');
+    if (Object.keys(changes).length > 0) {
+      if (after.size !== before.size) await refuseBlockedSize(after.size, call);
+      await requestSettingsChange(await flagChange(changes, call), call);
+    }
+    if (after.size !== before.size) await setSize(after.size, call);
+    return 0;
+  });
 }
 
 const head = `# The cluster spec. e2d shows a plan before it applies your changes.

@@ -1,26 +1,22 @@
 import { harmless } from '../../errors/shown.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
-import { isOn, refuseBadFlags } from '../own-flags.ts';
-import { inSession } from '../session.ts';
+import { isOn } from '../own-flags.ts';
 import { orderInWords } from './order-in-words.ts';
-import { throughQuorum } from './through-quorum.ts';
+import { inCluster } from './through-quorum.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  refuseBadFlags(invocation);
-  return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (etcd, bounds, { report }) => {
-      const failedOn = report?.cluster.restarts?.refusedBy;
-      const { orders } = await readOrders(etcd, bounds);
-      const lines =
-        orders.length === 0
-          ? ['No changes have been requested.']
-          : orders.toReversed().map((order) => orderInWords(order, failedOn));
-      const text = isOn('json', invocation)
-        ? JSON.stringify(orders, null, 2)
-        : lines.map(harmless).join('\n');
-      invocation.terminal.out(`${text}\n`);
-      return 0;
-    }),
-  );
+  return inCluster(invocation, async ({ etcd, bounds, known: { report } }) => {
+    const failedOn = report?.cluster.restarts?.refusedBy;
+    const { orders } = await readOrders(etcd, bounds);
+    const lines =
+      orders.length === 0
+        ? ['No changes have been requested.']
+        : orders.toReversed().map((order) => orderInWords(order, failedOn));
+    const text = isOn('json', invocation)
+      ? JSON.stringify(orders, null, 2)
+      : lines.map(harmless).join('\n');
+    invocation.terminal.out(`${text}\n`);
+    return 0;
+  });
 }

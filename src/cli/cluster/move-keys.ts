@@ -4,26 +4,19 @@ import { blockerToCopy } from '../../etcd/membership/shut-out.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { NoVersionPath } from '../../rolling-restart/plan-version.ts';
 import { versionRefused } from '../../rolling-restart/version-refused.ts';
-import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { carryOut, confirmLineage, throwIfNodeWouldRefuse } from '../restore/carry-out.ts';
-import type { Session } from '../session.ts';
 import { checkNode } from './check-node.ts';
-import type { Reached } from './through-quorum.ts';
+import { type ClusterCall } from './through-quorum.ts';
 
 /**
  * Copies all keys into a new cluster, for a version that etcd cannot migrate to in place. The nodes
  * do the work, as in a restore. This command shows the plan, asks for confirmation, sends the
  * request and follows its progress.
  */
-export async function moveKeys(
-  { from, to, why }: NoVersionPath,
-  invocation: Invocation,
-  session: Session,
-  reached: Reached,
-): Promise<void> {
-  const { etcd, bounds } = reached;
-  const { report } = reached.known;
+export async function moveKeys({ from, to, why }: NoVersionPath, call: ClusterCall): Promise<void> {
+  const { etcd, bounds, invocation, session } = call;
+  const { report } = call.known;
   const { lineage = null, restarts } = report?.cluster ?? {};
   if (report === null || lineage === null) {
     throw versionRefused(`${why}, and copying the keys requires a reachable e2d`);
@@ -52,7 +45,7 @@ export async function moveKeys(
   if (inEtcd !== null) throw versionRefused(`${why}, and the keys cannot be copied: ${inEtcd}`);
   await throwIfNodeWouldRefuse(order, invocation, session);
   const launches = { steps: [{ flags: {}, version: to }], isCopy: true };
-  const findings = [...(await checkNode(launches, reached, terminal)), ...checkHazards(to)];
+  const findings = [...(await checkNode(launches, call, terminal)), ...checkHazards(to)];
   enforcePreflight(findings, terminal.err);
   if (isOn('dry-run', invocation)) return;
   const sentence = `This discards the key history of lineage ${lineage}.`;

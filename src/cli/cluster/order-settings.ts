@@ -11,16 +11,13 @@ import {
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkRestarts } from '../../rolling-restart/preflight/check-request.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
-import type { Invocation } from '../command.ts';
-import { commandLineWith } from '../output/command-line.ts';
-import { confirm } from '../output/confirm.ts';
+import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
-import type { Session } from '../session.ts';
 import { callerOf } from './caller.ts';
 import { checkNode } from './check-node.ts';
 import { describeActiveRequests } from './order-in-words.ts';
 import { type Awaited, describeRestarts, untilRestarted, withRestarts } from './restarts.ts';
-import type { Reached } from './through-quorum.ts';
+import { type ClusterCall, type Reached } from './through-quorum.ts';
 
 export interface Change extends Pick<SettingsOrder, 'what' | 'changed' | 'since'> {
   /** Lines that describe the change. They are printed before the list of restarts. */
@@ -37,27 +34,23 @@ export interface Change extends Pick<SettingsOrder, 'what' | 'changed' | 'since'
  */
 export async function requestSettingsChange(
   { told = [], awaited = {}, question = 'etcd will restart on every member.', ...change }: Change,
-  invocation: Invocation,
-  session: Session,
-  reached: Reached,
+  call: ClusterCall,
 ): Promise<void> {
-  const { etcd, bounds, known } = reached;
+  const { etcd, bounds, known, invocation, session } = call;
   const { terminal } = invocation;
   const { record, orders } = await readOrders(etcd, bounds);
   const last = lastRequestedSettings(record);
-  const changed = await retryOnFailedMembers(change.changed, last, reached);
+  const changed = await retryOnFailedMembers(change.changed, last, call);
   const wanted = changed(last, (record.edition ?? 0) + 1);
   if (JSON.stringify(wanted) === JSON.stringify(last)) {
     terminal.out('These are already the desired settings. Nothing was changed.\n');
-    if (isOn('wait', invocation))
-      await untilRestarted({ ...awaited, edition: record.edition ?? 0 }, known, {
-        bounds,
-        terminal,
-      });
+    if (isOn('wait', invocation)) {
+      await untilRestarted({ ...awaited, edition: record.edition ?? 0 }, call);
+    }
     return;
   }
   const after = { ...record, wantedSettings: wanted };
-  const steps = await describeRestarts(after, reached);
+  const steps = await describeRestarts(after, call);
   const { version } = wanted;
   const isOnItsWay = change.since === undefined && version !== record.settings?.version;
   const before = [
@@ -66,17 +59,11 @@ export async function requestSettingsChange(
   ];
   terminal.out(`${[...before, ...told, ...steps].map(harmless).join('\n')}\n`);
   const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
-  const onNode = (plan: LaunchPlan) => checkNode(plan, reached, terminal);
+  const onNode = (plan: LaunchPlan) => checkNode(plan, call, terminal);
   enforcePreflight(await checkRestarts({ before: record, after }, parts, onNode), terminal.err);
   if (isOn('dry-run', invocation)) return;
-  if (question !== null && !isOn('yes', invocation)) {
-    await confirm({
-      sentence: question,
-      word: 'restart',
-      command: commandLineWith('--yes', invocation),
-      terminal,
-      signal: session.signal,
-    });
+  if (question !== null) {
+    await confirmUnlessYes({ sentence: question, word: 'restart' }, invocation, session.signal);
   }
   const order = {
     ...change,
@@ -90,7 +77,7 @@ export async function requestSettingsChange(
     return;
   }
   const edition = ordered.record.edition ?? 0;
-  await untilRestarted({ ...awaited, edition }, known, { bounds, terminal });
+  await untilRestarted({ ...awaited, edition }, call);
   terminal.out('Done.\n');
 }
 

@@ -10,9 +10,8 @@ import { type BegunPause, beginPause, type PauseOrder } from '../../etcd/members
 import type { Invocation } from '../command.ts';
 import { formatAge } from '../output/amounts.ts';
 import { helpOf, ownFlag, refuseBadFlags } from '../own-flags.ts';
-import { inSession } from '../session.ts';
 import { callerOf } from './caller.ts';
-import { throughQuorum } from './through-quorum.ts';
+import { inCluster } from './through-quorum.ts';
 
 /** The membership lock is held for at most a minute. */
 const waitMs = { atMost: 90_000, betweenLooks: 500 };
@@ -21,28 +20,26 @@ export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   const asked = askedFor(invocation);
   const { terminal } = invocation;
-  return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (etcd, bounds) => {
-      const order = { ...asked, by: callerOf(session.environment), at: systemClock.wallTime() };
-      const begun = await beginPause(etcd, order, bounds);
-      terminal.out(harmless(sentenceOn(order, begun)).concat('\n'));
-      if (begun.lock === null) return 0;
-      const { node, change } = parseHolder(begun.lock.value);
-      terminal.err(
-        harmless(
-          `Waiting for ${node} to finish an operation that started before the pause: ${change}.`,
-        ).concat('\n'),
-      );
-      const isOver = await isReleased(etcd, begun.lock, bounds);
-      terminal.err(
-        isOver
-          ? 'The operation has finished. e2d will make no further changes.\n'
-          : 'The operation may still be running. Check "e2d status" before you start ' +
-              'maintenance.\n',
-      );
-      return isOver ? 0 : 1;
-    }),
-  );
+  return inCluster(invocation, async ({ etcd, bounds, session }) => {
+    const order = { ...asked, by: callerOf(session.environment), at: systemClock.wallTime() };
+    const begun = await beginPause(etcd, order, bounds);
+    terminal.out(harmless(sentenceOn(order, begun)).concat('\n'));
+    if (begun.lock === null) return 0;
+    const { node, change } = parseHolder(begun.lock.value);
+    terminal.err(
+      harmless(
+        `Waiting for ${node} to finish an operation that started before the pause: ${change}.`,
+      ).concat('\n'),
+    );
+    const isOver = await isReleased(etcd, begun.lock, bounds);
+    terminal.err(
+      isOver
+        ? 'The operation has finished. e2d will make no further changes.\n'
+        : 'The operation may still be running. Check "e2d status" before you start ' +
+            'maintenance.\n',
+    );
+    return isOver ? 0 : 1;
+  });
 }
 
 function askedFor(invocation: Invocation): Pick<PauseOrder, 'lastsMs' | 'why'> {

@@ -5,32 +5,25 @@ import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.t
 import { memberName } from '../../../machines/quorum.ts';
 import { probeCluster } from '../../etcd/membership/hand-over.ts';
 import type { Invocation } from '../command.ts';
-import { isOn, refuseBadFlags } from '../own-flags.ts';
-import { inSession } from '../session.ts';
+import { isOn } from '../own-flags.ts';
 import { selectMember } from './member-meant.ts';
 import { requestSettingsChange } from './order-settings.ts';
 import { withRestarts } from './restarts.ts';
-import { type Reached, throughQuorum } from './through-quorum.ts';
+import { inCluster, type Reached } from './through-quorum.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  refuseBadFlags(invocation);
   const { args } = invocation;
-  return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (etcd, bounds, known) => {
-      const { members } = await etcd.memberList(bounds);
-      const meant = isOn('all', invocation) ? members : [selectMember(args[0], members, known)];
-      const what = `a restart of ${joinWithAnd(meant.map(memberName).toSorted())}`;
-      const changed = (before: EtcdSettings, number: number) =>
-        withRestarts(before, { meant, members, number });
-      const question = await downtimeWarning(meant, { etcd, bounds, known });
-      await requestSettingsChange({ what, changed, question }, invocation, session, {
-        etcd,
-        bounds,
-        known,
-      });
-      return 0;
-    }),
-  );
+  return inCluster(invocation, async (call) => {
+    const { etcd, bounds, known } = call;
+    const { members } = await etcd.memberList(bounds);
+    const meant = isOn('all', invocation) ? members : [selectMember(args[0], members, known)];
+    const what = `a restart of ${joinWithAnd(meant.map(memberName).toSorted())}`;
+    const changed = (before: EtcdSettings, number: number) =>
+      withRestarts(before, { meant, members, number });
+    const question = await downtimeWarning(meant, call);
+    await requestSettingsChange({ what, changed, question }, call);
+    return 0;
+  });
 }
 
 /** Returns what the operator must confirm, or null if the cluster stays available. */

@@ -15,10 +15,9 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import { probeCluster } from '../../etcd/membership/hand-over.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
-import type { Terminal } from '../output/terminal.ts';
 import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
-import type { Bounds, KnownHere, Reached } from './through-quorum.ts';
+import { type ClusterCall, type Reached } from './through-quorum.ts';
 
 /** Describes which members restart for the requested settings, in what order, and at what risk. */
 export async function describeRestarts(
@@ -92,8 +91,7 @@ export interface Awaited {
  */
 export async function untilRestarted(
   { edition, flags = {}, version }: Awaited,
-  { everywhere, askAgain }: KnownHere,
-  { bounds, terminal }: { readonly bounds: Bounds; readonly terminal: Terminal },
+  { known: { everywhere, askAgain }, bounds, invocation: { terminal } }: ClusterCall,
 ): Promise<void> {
   let told = '';
   const watch = new OperatorWatch();

@@ -8,10 +8,9 @@ import { probeCluster } from '../../etcd/membership/hand-over.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
-import type { Session } from '../session.ts';
-import { type Change, requestSettingsChange } from './order-settings.ts';
+import { type Change } from './order-settings.ts';
 import { describeEtcdFlags } from './restarts.ts';
-import type { Reached } from './through-quorum.ts';
+import { type ClusterCall, type Reached } from './through-quorum.ts';
 
 type Flags = EtcdSettings['flags'];
 
@@ -19,34 +18,18 @@ const quotaFlag = 'quota-backend-bytes';
 const ofQuota = defaultFlags.find(({ spellings }) => spellings[0]?.flag === quotaFlag);
 const defaultQuota = ofQuota?.value ?? '0';
 
-/** Requests etcd flags for every member. An empty value unsets a flag. */
-export async function setSettings(
-  changes: Flags,
-  invocation: Invocation,
-  session: Session,
-  reached: Reached,
-): Promise<void> {
-  await requestSettingsChange(
-    await flagChange(changes, invocation, reached),
-    invocation,
-    session,
-    reached,
-  );
-}
-
-/** Validates changed flags, and returns the change to request. Throws `E2D_BAD_CONFIG`. */
-export async function flagChange(
-  changes: Flags,
-  invocation: Invocation,
-  reached: Reached,
-): Promise<Change> {
-  const { record } = await readOrders(reached.etcd, reached.bounds);
+/**
+ * Validates changed flags, and returns the change to request. An empty value unsets a flag. Throws
+ * `E2D_BAD_CONFIG`.
+ */
+export async function flagChange(changes: Flags, call: ClusterCall): Promise<Change> {
+  const { record } = await readOrders(call.etcd, call.bounds);
   const flags = withChanges(lastRequestedSettings(record).flags, changes);
   const quota = changes[quotaFlag];
   // Unsetting the quota restores e2d's default.
   const refusal =
-    quota === undefined ? null : refuseQuota(quota || defaultQuota, await largestDatabase(reached));
-  refuseBadSettings(flags, refusal, invocation);
+    quota === undefined ? null : refuseQuota(quota || defaultQuota, await largestDatabase(call));
+  refuseBadSettings(flags, refusal, call.invocation);
   const changed = (before: EtcdSettings): EtcdSettings => ({
     ...before,
     flags: withChanges(before.flags, changes),

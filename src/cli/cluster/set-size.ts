@@ -14,43 +14,36 @@ import { probeCluster } from '../../etcd/membership/hand-over.ts';
 import { orderSize, readOrders } from '../../etcd/membership/member-orders.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkSize } from '../../rolling-restart/preflight/check-request.ts';
-import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
-import { commandLineWith } from '../output/command-line.ts';
-import { confirm } from '../output/confirm.ts';
-import type { Terminal } from '../output/terminal.ts';
+import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
-import type { Session } from '../session.ts';
 import { callerOf } from './caller.ts';
 import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch } from './operator-watch.ts';
 import { describeActiveRequests } from './order-in-words.ts';
 import { standingBy } from './standing-by.ts';
-import type { Bounds, KnownHere, Reached } from './through-quorum.ts';
+import { type Bounds, type ClusterCall, type Reached } from './through-quorum.ts';
 
 /** Requests a cluster size: shows the steps, asks for confirmation, and waits with `--wait`. */
-export async function setSize(
-  size: number,
-  invocation: Invocation,
-  session: Session,
-  { etcd, bounds, known }: Reached,
-): Promise<void> {
+export async function setSize(size: number, call: ClusterCall): Promise<void> {
+  const { etcd, bounds, known, invocation, session } = call;
   const { terminal } = invocation;
   const { record, orders } = await readOrders(etcd, bounds);
-  const plan = await planFor({ ...record, wantedSize: size }, etcd, { ...known, bounds });
+  const plan = await planFor({ ...record, wantedSize: size }, call);
   const steps = [...describeActiveRequests(orders), ...describeSizePlan(plan)];
   terminal.out(steps.map(harmless).join('\n').concat('\n'));
   const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
   enforcePreflight(await checkSize(size, record, parts), terminal.err);
   if (isOn('dry-run', invocation)) return;
   if (plan.steps.length > 0 || seatsOf(record) !== size) {
-    await askFor(size, invocation, session.signal);
+    const sentence = `The cluster will be resized to ${countOf(size, 'member')}.`;
+    await confirmUnlessYes({ sentence, word: String(size) }, invocation, session.signal);
     const by = callerOf(session.environment);
     const order = { by, size, at: systemClock.wallTime(), seen: { record, orders } };
     await orderSize(etcd, order, bounds);
     terminal.out('Request accepted. Run "e2d cluster show" to see its progress.\n');
   }
-  if (isOn('wait', invocation)) await untilReached(size, known, { bounds, terminal });
+  if (isOn('wait', invocation)) await untilReached(size, call);
 }
 
 /** Checks the size up front, so that a command that also changes settings does not stop halfway. */
@@ -62,8 +55,7 @@ export async function refuseBlockedSize(size: number, { etcd, bounds, known }: R
 
 async function planFor(
   size: ClusterDesiredState,
-  etcd: EtcdEndpoint,
-  { endpoints, report, bounds }: KnownHere & { readonly bounds: Bounds },
+  { etcd, bounds, known: { endpoints, report } }: Reached,
 ): Promise<SizePlan> {
   const { members, statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
   const sight = { ...size, members, statuses, peers: [], places: report?.members ?? [] };
@@ -96,24 +88,12 @@ function membersInWords(members: number, margin: number): string {
   return `${count} (tolerates ${countOf(margin, 'failure')})`;
 }
 
-async function askFor(size: number, invocation: Invocation, signal: AbortSignal): Promise<void> {
-  if (isOn('yes', invocation)) return;
-  await confirm({
-    sentence: `The cluster will be resized to ${countOf(size, 'member')}.`,
-    word: String(size),
-    command: commandLineWith('--yes', invocation),
-    terminal: invocation.terminal,
-    signal,
-  });
-}
-
 const lookEveryMs = 1_000;
 
 /** Shows each step as it completes. The request continues even if this command exits. */
 async function untilReached(
   size: number,
-  { everywhere: asked, askAgain }: KnownHere,
-  { bounds, terminal }: { readonly bounds: Bounds; readonly terminal: Terminal },
+  { known: { everywhere: asked, askAgain }, bounds, invocation: { terminal } }: ClusterCall,
 ): Promise<void> {
   let told = '';
   const watch = new OperatorWatch();

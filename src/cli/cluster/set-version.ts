@@ -2,11 +2,9 @@ import { minorOf, stepBetween } from '../../../machines/versions/fit.ts';
 import { versionPathBetween } from '../../../machines/versions/way.ts';
 import { cacheDirOf } from '../../etcd/binaries/cache.ts';
 import { changeToVersion, newestOf, planVersion } from '../../rolling-restart/plan-version.ts';
-import type { Invocation } from '../command.ts';
-import type { Session } from '../session.ts';
 import { moveKeys } from './move-keys.ts';
 import { type Change, requestSettingsChange } from './order-settings.ts';
-import type { Reached } from './through-quorum.ts';
+import { type ClusterCall } from './through-quorum.ts';
 
 /**
  * Requests an etcd version for every member. Flag changes go into the same request, because they
@@ -14,16 +12,14 @@ import type { Reached } from './through-quorum.ts';
  */
 export async function setVersion(
   { asked, flags }: { readonly asked: string; readonly flags: Change | undefined },
-  invocation: Invocation,
-  session: Session,
-  reached: Reached,
+  call: ClusterCall,
 ): Promise<void> {
-  const { etcd, bounds, known } = reached;
+  const { etcd, bounds, known, session } = call;
   const cacheDir = cacheDirOf(session.environment);
   const plan = await planVersion(asked, { etcd, endpoints: known.endpoints, cacheDir, bounds });
   if ('why' in plan) {
-    if (flags !== undefined) await requestSettingsChange(flags, invocation, session, reached);
-    return moveKeys(plan, invocation, session, reached);
+    if (flags !== undefined) await requestSettingsChange(flags, call);
+    return moveKeys(plan, call);
   }
   const { from, to, via, isKnown } = plan;
   const told = [
@@ -44,7 +40,7 @@ export async function setVersion(
     told,
     awaited: { ...flags?.awaited, version: to },
   };
-  await requestSettingsChange(change, invocation, session, reached);
+  await requestSettingsChange(change, call);
 }
 
 /** Describes whether the version change can be rolled back, and until when. */

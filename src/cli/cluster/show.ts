@@ -8,41 +8,37 @@ import { harmless } from '../../errors/shown.ts';
 import { type OrderedMembers, readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
-import { isOn, refuseBadFlags } from '../own-flags.ts';
-import { inSession } from '../session.ts';
+import { isOn } from '../own-flags.ts';
 import { orderInWords } from './order-in-words.ts';
-import { throughQuorum } from './through-quorum.ts';
+import { inCluster } from './through-quorum.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  refuseBadFlags(invocation);
-  return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (own, bounds, known) => {
-      const ordered = await readOrders(own, bounds);
-      const { members } = await own.memberList(bounds);
-      const names = members.map(memberName).toSorted();
-      const { requiredSize, wantedSize = null } = ordered.record;
-      const { flags: etcd, version } = lastRequestedSettings(ordered.record);
-      const restarts = known.report?.cluster.restarts ?? null;
-      const sizes = { requiredSize, wantedSize };
-      const told = { etcd, etcdVersion: version ?? null, restarts, orders: ordered.orders };
-      const report = { ...sizes, members: names, ...told };
-      const text = isOn('json', invocation)
-        ? JSON.stringify(report, null, 2)
-        : [
-            ...inWords(ordered, members),
-            ...(version === undefined ? [] : [`Desired etcd version: ${version}.`]),
-            ...etcdInWords(report),
-            ...ordered.orders
-              .slice(-5)
-              .toReversed()
-              .map((order) => orderInWords(order, restarts?.refusedBy)),
-          ]
-            .map(harmless)
-            .join('\n');
-      invocation.terminal.out(`${text}\n`);
-      return 0;
-    }),
-  );
+  return inCluster(invocation, async ({ etcd: own, bounds, known }) => {
+    const ordered = await readOrders(own, bounds);
+    const { members } = await own.memberList(bounds);
+    const names = members.map(memberName).toSorted();
+    const { requiredSize, wantedSize = null } = ordered.record;
+    const { flags: etcd, version } = lastRequestedSettings(ordered.record);
+    const restarts = known.report?.cluster.restarts ?? null;
+    const sizes = { requiredSize, wantedSize };
+    const told = { etcd, etcdVersion: version ?? null, restarts, orders: ordered.orders };
+    const report = { ...sizes, members: names, ...told };
+    const text = isOn('json', invocation)
+      ? JSON.stringify(report, null, 2)
+      : [
+          ...inWords(ordered, members),
+          ...(version === undefined ? [] : [`Desired etcd version: ${version}.`]),
+          ...etcdInWords(report),
+          ...ordered.orders
+            .slice(-5)
+            .toReversed()
+            .map((order) => orderInWords(order, restarts?.refusedBy)),
+        ]
+          .map(harmless)
+          .join('\n');
+    invocation.terminal.out(`${text}\n`);
+    return 0;
+  });
 }
 
 /** Describes the desired and actual cluster size. BOSH drain scripts match ", and has 1: ". */

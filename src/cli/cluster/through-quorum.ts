@@ -10,7 +10,8 @@ import { requireQuorumOf } from '../../etcd/client/quorum-of.ts';
 import type { NodeAddress } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
-import type { Session } from '../session.ts';
+import { refuseBadFlags } from '../own-flags.ts';
+import { inSession, type Session } from '../session.ts';
 
 export interface Bounds {
   readonly signal: AbortSignal;
@@ -36,16 +37,31 @@ export interface Reached {
   readonly known: KnownHere;
 }
 
+/** Everything that a command needs to read or change the cluster. */
+export interface ClusterCall extends Reached {
+  readonly invocation: Invocation;
+  readonly session: Session;
+}
+
+/** Checks the flags, opens a session and runs the command `work` with `throughQuorum`. */
+export async function inCluster(
+  invocation: Invocation,
+  work: (call: ClusterCall) => Promise<number>,
+): Promise<number> {
+  refuseBadFlags(invocation);
+  return inSession(invocation, (session) => throughQuorum(invocation, session, work));
+}
+
 /**
  * Runs `work` with a member that has quorum. Tries the node's own member first, then the others
  * that its e2d knows, because its own etcd may be under maintenance. Rejects with `E2D_ETCD_FAILED`
  * if there is none, and with the error of `refuseChangeInObserveMode`.
  */
-export async function throughQuorum<T>(
+async function throughQuorum(
   invocation: Invocation,
   session: Session,
-  work: (etcd: EtcdEndpoint, bounds: Bounds, known: KnownHere) => Promise<T>,
-): Promise<T> {
+  work: (call: ClusterCall) => Promise<number>,
+): Promise<number> {
   refuseChangeInObserveMode(invocation, session);
   const bounds = { signal: session.signal, timeoutMs: 5_000 };
   return withOwnCluster(invocation, session, async ({ own, endpoints }, node) => {
@@ -63,8 +79,10 @@ export async function throughQuorum<T>(
         (problem: unknown) => ({ problem }),
       );
       bounds.signal.throwIfAborted();
-      if (fault === null)
-        return work(etcd, bounds, { endpoints, everywhere, report, address, askAgain });
+      if (fault === null) {
+        const known = { endpoints, everywhere, report, address, askAgain };
+        return work({ etcd, bounds, known, invocation, session });
+      }
       faults.push(fault.problem);
     }
     if (report === null && clusterId === null) throw noLocalNodeError(own.url);

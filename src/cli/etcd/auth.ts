@@ -1,4 +1,3 @@
-import { badConfig } from '../../config/bad-config.ts';
 import { createEtcdEndpoint } from '../../etcd/client/create-endpoint.ts';
 import { hasJsonGateway } from '../../etcd/client/json-gateway.ts';
 import { verifiedE2dUsers } from '../../etcd/users/e2d-users.ts';
@@ -6,7 +5,7 @@ import { enableAuth } from '../../etcd/users/enable-auth.ts';
 import { serverKeyOf } from '../../etcd/users/server-key.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
-import { helpOf, isOn, refuseBadFlags } from '../own-flags.ts';
+import { isOn, refuseBadFlags, usageError } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 import { type EtcdAsUser, withUsersOf } from './as-e2d.ts';
 
@@ -16,8 +15,7 @@ export async function run(invocation: Invocation): Promise<number> {
     .filter(({ option }) => option === 'e2d-user')
     .map(({ text }) => text);
   if (moreUsers.length > 0 && invocation.argument !== 'enable') {
-    const problems = ['--e2d-user is only valid with "e2d etcd auth enable".'];
-    throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
+    throw usageError('--e2d-user is only valid with "e2d etcd auth enable".', invocation);
   }
   const work = { enable, disable, status }[invocation.argument ?? ''] ?? status;
   return inSession(invocation, (session) =>

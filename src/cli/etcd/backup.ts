@@ -1,10 +1,9 @@
 import { resolve } from 'node:path';
 import { backupsIn, refuseEncrypted } from '../../backup/snapshots/backup-names.ts';
 import { fetchStored } from '../../backup/snapshots/fetch-stored.ts';
-import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf } from '../own-flags.ts';
+import { usageError } from '../own-flags.ts';
 import { inStore, printWarnings } from '../snapshot/session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -12,8 +11,10 @@ export async function run(invocation: Invocation): Promise<number> {
   const isList = action === 'list' && name === undefined;
   const isGet = action === 'get' && name !== undefined && surplus.length === 0;
   if (!isList && !isGet) {
-    const problems = ['"e2d etcd backup" needs "list", or "get" and the name of a backup.'];
-    throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
+    throw usageError(
+      '"e2d etcd backup" needs "list", or "get" and the name of a backup.',
+      invocation,
+    );
   }
   return inStore(invocation, async ({ snapshots, signal, environment }) => {
     const { entries, problems } = await snapshots.catalogue.list({ signal });

@@ -1,25 +1,21 @@
 import { compareMembers } from '../../member/compare-members.ts';
 import { newestOf } from '../../rolling-restart/plan-version.ts';
-import { throughQuorum } from '../cluster/through-quorum.ts';
+import { inCluster } from '../cluster/through-quorum.ts';
 import type { Invocation } from '../command.ts';
-import { isOn, refuseBadFlags } from '../own-flags.ts';
-import { inSession } from '../session.ts';
+import { isOn } from '../own-flags.ts';
 import { checkReport, renderCheck } from './check-report.ts';
 
 /** Exits with 0 if the cluster's etcd has no known problem, and with 1 otherwise. */
 export async function run(invocation: Invocation): Promise<number> {
-  refuseBadFlags(invocation);
-  return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (etcd, bounds, { endpoints }) => {
-      const [{ alarms }, comparison] = await Promise.all([
-        etcd.status(bounds),
-        compareMembers(endpoints, [etcd.url]),
-      ]);
-      const report = checkReport({ alarms, comparison, newestOf });
-      const asJson = isOn('json', invocation);
-      const text = asJson ? `${JSON.stringify(report, null, 2)}\n` : renderCheck(report);
-      invocation.terminal.out(text);
-      return report.isSound ? 0 : 1;
-    }),
-  );
+  return inCluster(invocation, async ({ etcd, bounds, known: { endpoints } }) => {
+    const [{ alarms }, comparison] = await Promise.all([
+      etcd.status(bounds),
+      compareMembers(endpoints, [etcd.url]),
+    ]);
+    const report = checkReport({ alarms, comparison, newestOf });
+    const asJson = isOn('json', invocation);
+    const text = asJson ? `${JSON.stringify(report, null, 2)}\n` : renderCheck(report);
+    invocation.terminal.out(text);
+    return report.isSound ? 0 : 1;
+  });
 }

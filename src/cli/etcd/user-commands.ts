@@ -1,5 +1,4 @@
-import { parseDurationMs } from '../../config/durations.ts';
-import { choice, type Kind, text } from '../../config/kinds.ts';
+import { choice, durationWithin, longestAgeMs, text } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Argument, Command } from '../command.ts';
 import { etcdAsE2d, json, nodeSelectionFlags, reword } from '../common-flags.ts';
@@ -8,14 +7,11 @@ const caFlags = {
   ...reword({ 'ca-cert': 'CA certificate (PEM)', 'ca-key': 'CA private key (PEM) to sign with' }),
   ...nodeSelectionFlags,
 };
-const lifeKind: Kind<number> = {
-  allowed: 'a duration from 1m to 100y, such as 24h, 90d or 10y',
-  placeholder: 'DURATION',
-  parse: (given) => {
-    const lifeMs = parseDurationMs(given) ?? 0;
-    return lifeMs >= 60_000 && lifeMs <= 100 * 365 * 86_400_000 ? lifeMs : undefined;
-  },
-};
+const lifeKind = durationWithin(
+  60_000,
+  longestAgeMs,
+  'a duration from 1m to 100y, such as 24h, 90d or 10y',
+);
 
 const output = option(choice('json', 'file'), {
   help: 'print JSON, or write three files to the current directory',

@@ -1,10 +1,9 @@
 import { resolve } from 'node:path';
-import { badConfig } from '../../config/bad-config.ts';
 import { thisMachine } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { gossipKeyOfCa } from '../../peers/gossip-key.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf } from '../own-flags.ts';
+import { helpOf, usageError } from '../own-flags.ts';
 import { writeGossipKey } from './write.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -14,8 +13,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const values = await loadValues({ help: helpOf(command), flags, isOfNode }, environment);
   const caKey = values['ca-key'];
   if (caKey === undefined) {
-    const problems = ['--ca-key is required: the gossip key is derived from it.'];
-    throw badConfig({ problems, warnings: [] }, helpOf(command));
+    throw usageError('--ca-key is required: the gossip key is derived from it.', invocation);
   }
   await writeGossipKey(await gossipKeyOfCa(resolve(environment.cwd, caKey)), invocation);
   return 0;

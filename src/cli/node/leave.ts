@@ -15,13 +15,11 @@ import { LockWatch } from '../cluster/lock-watch.ts';
 import { selectMember } from '../cluster/member-meant.ts';
 import { OperatorWatch, unmanagedMember } from '../cluster/operator-watch.ts';
 import { standingBy } from '../cluster/standing-by.ts';
-import { type Bounds, type KnownHere, throughQuorum } from '../cluster/through-quorum.ts';
+import { type Bounds, inCluster, type KnownHere } from '../cluster/through-quorum.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
-import { commandLineWith } from '../output/command-line.ts';
-import { confirm } from '../output/confirm.ts';
-import { isOn, refuseBadFlags } from '../own-flags.ts';
-import { inSession } from '../session.ts';
+import { confirmUnlessYes } from '../output/confirm.ts';
+import { isOn } from '../own-flags.ts';
 import { checkCorruptAlarmForReplace, disarmCorruptAlarm } from './corrupt-alarm.ts';
 
 export function run(invocation: Invocation): Promise<number> {
@@ -33,69 +31,63 @@ export async function requestDeparture(
   invocation: Invocation,
   after: Pick<LeavingMember, 'mayReturn'> = {},
 ): Promise<number> {
-  refuseBadFlags(invocation);
   const { terminal } = invocation;
-  return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (etcd, bounds, known) => {
-      const { endpoints } = known;
-      const seen = await probeCluster({ own: etcd, endpoints }, bounds.signal);
-      const member = selectMember(invocation.args[0], seen.members, known);
-      const name = memberName(member);
-      if (seen.members.length === 1) throw onlyMember(name);
-      const { record, orders } = await readOrders(etcd, bounds);
-      const spares = standingBy(known.report, seen.members, record);
-      // Other members may have been asked to leave and still be listed.
-      const staying = seen.members.filter((one) => one === member || !isToLeave(one, record));
-      terminal.out(`${harmless(outlook(member, { ...seen, members: staying }, spares))}\n`);
-      const isDespiteMajority = isOn('despite-majority', invocation);
-      const alarm = after.mayReturn
-        ? await checkCorruptAlarmForReplace(
-            member,
-            { seen, reached: { etcd, bounds, known } },
-            isDespiteMajority,
-          )
-        : null;
-      if (alarm !== null) terminal.out(`${harmless(alarm)}\n`);
-      const [, other = etcd] = [...seen.found].find(([id]) => id !== member.id) ?? [];
-      enforcePreflight(checkDeparture(member, seen), terminal.err);
-      if (isOn('dry-run', invocation)) return 0;
-      const before = record.leaving?.find(({ id }) => id === member.id);
-      const isTold = before?.isEnding !== true && before?.mayReturn === after.mayReturn;
-      if (before === undefined || !isTold || alarm !== null) {
-        if (!isOn('yes', invocation)) {
-          const sentence = `${name} will ${after.mayReturn ? 'be replaced' : 'leave permanently'}.`;
-          const command = commandLineWith('--yes', invocation);
-          await confirm({ sentence, word: name, command, terminal, signal: session.signal });
-        }
-        if (alarm !== null) await disarmCorruptAlarm(other, bounds);
-        const by = callerOf(session.environment);
-        const asked = { by, at: systemClock.wallTime(), seen: { record, orders } };
-        const order = { ...asked, member: { id: member.id, name, ...after } };
-        await orderDeparture(etcd, order, bounds).catch(async (problem: unknown) => {
-          // The request failed and the data still differs, so raise the alarm again.
-          if (alarm !== null) await etcd.raise({ memberId: member.id, kind: 'corrupt' }, bounds);
-          throw problem;
-        });
-      }
-      // Always wait during an alarm: it may return before the member leaves, and block the removal.
-      const isAwaited = isOn('wait', invocation) || alarm !== null;
-      if (isAwaited) {
-        const keepGoing = alarm === null ? async () => {} : () => disarmCorruptAlarm(other, bounds);
-        const needsMe = alarm !== null;
-        const lock = new LockWatch(invocation.terminal.err);
-        await untilGone(member, { known, keepGoing, needsMe, lock }, bounds);
-        // A check that was already running may raise the alarm once more.
-        await keepGoing().catch(() => undefined);
-      }
-      const done = isAwaited ? 'has left the cluster' : 'was asked to leave';
-      const then = after.mayReturn
-        ? 'its node or a standby node will join as a new member'
-        : `to undo this, run "e2d node return ${name}"`;
-      const sentence = `${name} ${done}; ${then}.`;
-      terminal.out(`${harmless(sentence)}\n`);
-      return 0;
-    }),
-  );
+  return inCluster(invocation, async ({ etcd, bounds, known, session }) => {
+    const { endpoints } = known;
+    const seen = await probeCluster({ own: etcd, endpoints }, bounds.signal);
+    const member = selectMember(invocation.args[0], seen.members, known);
+    const name = memberName(member);
+    if (seen.members.length === 1) throw onlyMember(name);
+    const { record, orders } = await readOrders(etcd, bounds);
+    const spares = standingBy(known.report, seen.members, record);
+    // Other members may have been asked to leave and still be listed.
+    const staying = seen.members.filter((one) => one === member || !isToLeave(one, record));
+    terminal.out(`${harmless(outlook(member, { ...seen, members: staying }, spares))}\n`);
+    const isDespiteMajority = isOn('despite-majority', invocation);
+    const alarm = after.mayReturn
+      ? await checkCorruptAlarmForReplace(
+          member,
+          { seen, reached: { etcd, bounds, known } },
+          isDespiteMajority,
+        )
+      : null;
+    if (alarm !== null) terminal.out(`${harmless(alarm)}\n`);
+    const [, other = etcd] = [...seen.found].find(([id]) => id !== member.id) ?? [];
+    enforcePreflight(checkDeparture(member, seen), terminal.err);
+    if (isOn('dry-run', invocation)) return 0;
+    const before = record.leaving?.find(({ id }) => id === member.id);
+    const isTold = before?.isEnding !== true && before?.mayReturn === after.mayReturn;
+    if (before === undefined || !isTold || alarm !== null) {
+      const sentence = `${name} will ${after.mayReturn ? 'be replaced' : 'leave permanently'}.`;
+      await confirmUnlessYes({ sentence, word: name }, invocation, session.signal);
+      if (alarm !== null) await disarmCorruptAlarm(other, bounds);
+      const by = callerOf(session.environment);
+      const asked = { by, at: systemClock.wallTime(), seen: { record, orders } };
+      const order = { ...asked, member: { id: member.id, name, ...after } };
+      await orderDeparture(etcd, order, bounds).catch(async (problem: unknown) => {
+        // The request failed and the data still differs, so raise the alarm again.
+        if (alarm !== null) await etcd.raise({ memberId: member.id, kind: 'corrupt' }, bounds);
+        throw problem;
+      });
+    }
+    // Always wait during an alarm: it may return before the member leaves, and block the removal.
+    const isAwaited = isOn('wait', invocation) || alarm !== null;
+    if (isAwaited) {
+      const keepGoing = alarm === null ? async () => {} : () => disarmCorruptAlarm(other, bounds);
+      const needsMe = alarm !== null;
+      const lock = new LockWatch(invocation.terminal.err);
+      await untilGone(member, { known, keepGoing, needsMe, lock }, bounds);
+      // A check that was already running may raise the alarm once more.
+      await keepGoing().catch(() => undefined);
+    }
+    const done = isAwaited ? 'has left the cluster' : 'was asked to leave';
+    const then = after.mayReturn
+      ? 'its node or a standby node will join as a new member'
+      : `to undo this, run "e2d node return ${name}"`;
+    const sentence = `${name} ${done}; ${then}.`;
+    terminal.out(`${harmless(sentence)}\n`);
+    return 0;
+  });
 }
 
 function onlyMember(name: string): E2dError {

@@ -3,35 +3,30 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import { orderDeparture, readOrders } from '../../etcd/membership/member-orders.ts';
 import { callerOf } from '../cluster/caller.ts';
-import { throughQuorum } from '../cluster/through-quorum.ts';
+import { inCluster } from '../cluster/through-quorum.ts';
 import type { Invocation } from '../command.ts';
-import { refuseBadFlags } from '../own-flags.ts';
-import { inSession } from '../session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  refuseBadFlags(invocation);
-  return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (etcd, bounds, { report }) => {
-      const { record } = await readOrders(etcd, bounds);
-      const name = invocation.args[0] ?? report?.node.name;
-      const { leaving = [] } = record;
-      const member = leaving.findLast((one) => one.name === name);
-      if (member === undefined) {
-        const names = leaving.map((one) => one.name).join(', ') || 'none';
-        throw new E2dError(
-          `${name ?? 'This node'} was not asked to leave. Members asked to leave: ${names}.`,
-          {
-            code: 'E2D_UNKNOWN_MEMBER',
-            remedy: 'Pass the name of the member that should stay or rejoin.',
-          },
-        );
-      }
-      const order = { by: callerOf(session.environment), at: systemClock.wallTime(), member };
-      await orderDeparture(etcd, { ...order, isOff: true }, bounds);
-      invocation.terminal.out(
-        `${harmless(`${member.name} stays, or rejoins as soon as the cluster needs a member.`)}\n`,
+  return inCluster(invocation, async ({ etcd, bounds, known: { report }, session }) => {
+    const { record } = await readOrders(etcd, bounds);
+    const name = invocation.args[0] ?? report?.node.name;
+    const { leaving = [] } = record;
+    const member = leaving.findLast((one) => one.name === name);
+    if (member === undefined) {
+      const names = leaving.map((one) => one.name).join(', ') || 'none';
+      throw new E2dError(
+        `${name ?? 'This node'} was not asked to leave. Members asked to leave: ${names}.`,
+        {
+          code: 'E2D_UNKNOWN_MEMBER',
+          remedy: 'Pass the name of the member that should stay or rejoin.',
+        },
       );
-      return 0;
-    }),
-  );
+    }
+    const order = { by: callerOf(session.environment), at: systemClock.wallTime(), member };
+    await orderDeparture(etcd, { ...order, isOff: true }, bounds);
+    invocation.terminal.out(
+      `${harmless(`${member.name} stays, or rejoins as soon as the cluster needs a member.`)}\n`,
+    );
+    return 0;
+  });
 }

@@ -1,6 +1,9 @@
 import { createInterface } from 'node:readline/promises';
 import { anySignal } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { type Invocation } from '../command.ts';
+import { isOn } from '../own-flags.ts';
+import { commandLineWith } from './command-line.ts';
 import type { Terminal } from './terminal.ts';
 
 export interface Question {
@@ -49,4 +52,15 @@ export async function confirm(question: Question): Promise<void> {
     code: 'E2D_NOT_CONFIRMED',
     remedy: 'Run the command again.',
   });
+}
+
+/** Asks as `confirm` does, unless `--yes` is given. */
+export async function confirmUnlessYes(
+  question: Pick<Question, 'sentence' | 'word'>,
+  invocation: Invocation,
+  signal: AbortSignal,
+): Promise<void> {
+  if (isOn('yes', invocation)) return;
+  const command = commandLineWith('--yes', invocation);
+  await confirm({ ...question, command, terminal: invocation.terminal, signal });
 }

@@ -1,5 +1,13 @@
-import { parseDurationMs } from '../../config/durations.ts';
-import { choice, directory, file, type Kind, matching, toggle } from '../../config/kinds.ts';
+import {
+  choice,
+  directory,
+  durationWithin,
+  file,
+  type Kind,
+  longestAgeMs,
+  matching,
+  toggle,
+} from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import { keyAlgorithms } from '../../pki/keys.ts';
 import { profiles } from '../../pki/profiles.ts';
@@ -7,17 +15,12 @@ import type { Command } from '../command.ts';
 import { etcdAsE2d, json, nodeSelectionFlags } from '../common-flags.ts';
 
 const shortestLifeMs = 10_000;
-const longestLifeMs = parseDurationMs('100y') ?? 0;
 
-const lifetimeKind: Kind<number> = {
-  allowed: 'a duration from 10s to 100y, such as 24h, 90d or 5y',
-  placeholder: 'DURATION',
-  parse: (given) => {
-    const lifeMs = parseDurationMs(given);
-    const fits = lifeMs !== undefined && lifeMs >= shortestLifeMs && lifeMs <= longestLifeMs;
-    return fits ? lifeMs : undefined;
-  },
-};
+const lifetimeKind = durationWithin(
+  shortestLifeMs,
+  longestAgeMs,
+  'a duration from 10s to 100y, such as 24h, 90d or 5y',
+);
 
 const hostsKind: Kind<readonly string[]> = {
   allowed: 'IP addresses and DNS names separated by commas, such as 10.0.0.5,db1.example,fd00::5',

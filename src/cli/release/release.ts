@@ -12,8 +12,7 @@ import { disabledManifestPath } from '../adopt/take-over.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { nodeConfigOf, withOwnCluster, withOwnEtcd } from '../etcd/own-cluster.ts';
-import { commandLineWith } from '../output/command-line.ts';
-import { confirm } from '../output/confirm.ts';
+import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { hasSystemd } from '../systemd/systemctl.ts';
@@ -52,15 +51,8 @@ export async function run(invocation: Invocation): Promise<number> {
     const told = steps.map((step, at) => `  ${at + 1}. ${step}\n`).join('');
     terminal.out(sanitizeLines(`Steps to release etcd ${release.etcd.name} from e2d:\n${told}`));
     if (isOn('dry-run', invocation)) return 0;
-    if (!isOn('yes', invocation)) {
-      await confirm({
-        sentence: 'This member will no longer be repaired automatically.',
-        word: release.etcd.name,
-        command: commandLineWith('--yes', invocation),
-        terminal,
-        signal: session.signal,
-      });
-    }
+    const sentence = 'This member will no longer be repaired automatically.';
+    await confirmUnlessYes({ sentence, word: release.etcd.name }, invocation, session.signal);
     if (returning === null) await carryOut(release, session.signal);
     else {
       await withOwnCluster(invocation, session, (cluster) =>

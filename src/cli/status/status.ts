@@ -1,14 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { exitOf, healthOf } from '../../node/reports/health.ts';
 import { askMembers, askStatus } from '../client/ask-reports.ts';
 import { askedNode } from '../client/asked-node.ts';
 import { mayAnswerLater } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, isOn } from '../own-flags.ts';
+import { isOn, usageError } from '../own-flags.ts';
 import { presentError } from '../present-error.ts';
 import { headline } from './cluster-words.ts';
 import { renderComparison, renderVerdict } from './compare.ts';
@@ -28,7 +27,10 @@ export async function run(invocation: Invocation): Promise<number> {
     return 0;
   }
   const isOfCluster = judging.includes('cluster') || judging.includes('watch');
-  if (isOfCluster && judging.includes('wait')) throw notTogether(judging, invocation);
+  if (isOfCluster && judging.includes('wait')) {
+    const flags = judging.map((name) => `--${name}`).join(' and ');
+    throw usageError(`${flags} cannot be used together.`, invocation);
+  }
   try {
     if (isOn('watch', invocation)) return await watchCluster(invocation);
     return await (isOfCluster ? compare(invocation) : judge(invocation));
@@ -42,14 +44,6 @@ export async function run(invocation: Invocation): Promise<number> {
 
 function isVerbose({ flags }: Invocation): boolean {
   return flags.given.some(({ option, text }) => option === 'verbose' && text !== 'false');
-}
-
-function notTogether(names: readonly string[], { command }: Invocation): E2dError {
-  const flags = names.map((name) => `--${name}`).join(' and ');
-  return badConfig(
-    { problems: [`${flags} cannot be used together.`], warnings: [] },
-    helpOf(command),
-  );
 }
 
 async function compare(invocation: Invocation): Promise<number> {
