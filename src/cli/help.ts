@@ -1,5 +1,6 @@
 import type { Option } from '../config/option.ts';
 import { optionNames, optionOf, variableOf } from '../config/options.ts';
+import { wrapped } from '../visualize/labels.ts';
 import type { Command } from './command.ts';
 
 const lineWidth = 100;
@@ -133,7 +134,7 @@ function sourcesNote(flags: Command['flags']): readonly string[] {
     'Each option of "e2d run" is also an environment variable and a key of the --config file: ' +
     `--${example} is ${variableOf(example)} and "${example}: ${value}". Precedence: flag, ` +
     'environment variable, config file, default.';
-  return [...wrap(sentence, lineWidth), 'Write durations as 500ms, 30s, 5m or 1h30m.'];
+  return [...wrapped(sentence, lineWidth), 'Write durations as 500ms, 30s, 5m or 1h30m.'];
 }
 
 /** Groups flags by heading: the command's own first, and the global ones last. */
@@ -161,7 +162,7 @@ function flagLines(name: string, option: Option): string[] {
   const short = option.short === undefined ? '    ' : `-${option.short}, `;
   const value = option.kind.placeholder === null ? '' : ` ${option.kind.placeholder}`;
   const left = `  ${short}--${name}${value}`;
-  const help = wrap(withDefault(option), lineWidth - helpColumn);
+  const help = wrapped(withDefault(option), lineWidth - helpColumn);
   const indent = ' '.repeat(helpColumn);
   const [first = '', ...rest] = help;
   const start =
@@ -177,17 +178,6 @@ export function withDefault({ kind, help, default: value, defaultNote }: Option)
 
 function exampleLines({ does, line }: { readonly does: string; readonly line: string }): string[] {
   return [`  # ${does}`, `  ${line}`];
-}
-
-function wrap(sentence: string, width: number): string[] {
-  const lines: string[] = [''];
-  for (const word of sentence.split(' ')) {
-    const last = lines.at(-1) ?? '';
-    if (last === '') lines[lines.length - 1] = word;
-    else if (last.length + 1 + word.length <= width) lines[lines.length - 1] = `${last} ${word}`;
-    else lines.push(word);
-  }
-  return lines;
 }
 
 function text(lines: readonly string[]): string {

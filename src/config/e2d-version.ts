@@ -4,11 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 /** Returns the version from e2d's package.json, which is above both the sources and the build. */
 export function e2dVersion(): string {
-  let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, 'package.json')) && folder !== dirname(folder)) {
-    folder = dirname(folder);
-  }
-  const found: unknown = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  const found: unknown = JSON.parse(readFileSync(join(packageRoot(), 'package.json'), 'utf8'));
   const known = typeof found === 'object' && found !== null && 'version' in found;
   return known && typeof found.version === 'string' ? found.version : 'unknown';
 }
@@ -18,3 +14,12 @@ declare const commitOfBuild: string | null;
 
 /** The commit that this e2d was built from, or null if it is unknown. */
 export const e2dCommit = typeof commitOfBuild === 'undefined' ? null : commitOfBuild;
+
+/** Finds e2d's own directory by searching upwards, which works in both src/ and dist/. */
+export function packageRoot(): string {
+  let folder = dirname(fileURLToPath(import.meta.url));
+  while (!existsSync(join(folder, 'package.json')) && folder !== dirname(folder)) {
+    folder = dirname(folder);
+  }
+  return folder;
+}

@@ -1,5 +1,6 @@
-import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { isToken } from '../control/control-token.ts';
 
 /**
  * Admits only the first browser that opens the secret path, which e2d prints for the user. A cookie
@@ -30,9 +31,9 @@ export class Door {
 
   /** Checks whether the request is authorised. If it returns false, it has sent the response. */
   letIn(request: IncomingMessage, response: ServerResponse): boolean {
-    const isKnown = isSame(this.#shown(request), this.#session);
+    const isKnown = isToken(this.#shown(request), this.#session);
     const path = request.url ?? '/';
-    if (isSame(path, this.entrance) && (isKnown || !this.#isUsed)) {
+    if (isToken(path, this.entrance) && (isKnown || !this.#isUsed)) {
       this.#isUsed = true;
       const cookie = `${this.#cookie}=${this.#session}; HttpOnly; SameSite=Lax; Path=/`;
       response.writeHead(303, { ...this.#headers, Location: '/', 'Set-Cookie': cookie });
@@ -54,10 +55,4 @@ export class Door {
     const pairs = (headers.cookie ?? '').split(';').map((pair) => pair.trim().split('='));
     return pairs.find(([name]) => name === this.#cookie)?.[1] ?? '';
   }
-}
-
-/** Compares in constant time. */
-function isSame(given: string, secret: string): boolean {
-  const [a, b] = [Buffer.from(given), Buffer.from(secret)];
-  return a.length === b.length && timingSafeEqual(a, b);
 }

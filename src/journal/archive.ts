@@ -3,6 +3,7 @@ import { readdir, rename, rm, stat, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { nullIfMissing } from '../files/missing.ts';
 import { syncFolder } from '../files/sync-folder.ts';
 import { compressedSuffix, parseSegmentName } from './segment-name.ts';
 
@@ -143,10 +144,5 @@ async function compress(path: string, signal: AbortSignal): Promise<void> {
 }
 
 async function namesIn(folder: string): Promise<readonly string[]> {
-  try {
-    return (await readdir(folder)).sort();
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
-    throw error;
-  }
+  return (await readdir(folder).catch(nullIfMissing))?.sort() ?? [];
 }

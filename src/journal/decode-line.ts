@@ -9,6 +9,7 @@ import {
   type LogLine,
   repeatSchema,
 } from './entry.ts';
+import { isPlainObject } from './replay/same-json.ts';
 
 /** Why a line is not a valid event log line, phrased as the end of a sentence. */
 export class LineProblem {
@@ -39,7 +40,7 @@ export function decodeHeader(bytes: Uint8Array): Header | HeaderProblem {
   if (value instanceof LineProblem) {
     return new HeaderProblem('foreign', `its first line ${value.problem}`);
   }
-  if (!isObject(value) || value['format'] !== formatName) {
+  if (!isPlainObject(value) || value['format'] !== formatName) {
     return new HeaderProblem('foreign', `its first line does not contain "format":"${formatName}"`);
   }
   const { version } = value;
@@ -56,7 +57,7 @@ export function decodeHeader(bytes: Uint8Array): Header | HeaderProblem {
 export function decodeLine(bytes: Uint8Array): Exclude<LogLine, Header> | LineProblem {
   const value = parse(bytes);
   if (value instanceof LineProblem) return value;
-  if (!isObject(value)) return new LineProblem('is not a JSON object');
+  if (!isPlainObject(value)) return new LineProblem('is not a JSON object');
   if ('format' in value) {
     return new LineProblem('is the header of another segment (segments must not be concatenated)');
   }
@@ -105,8 +106,4 @@ interface TooDeep {
 function scalarText(value: unknown): string {
   const isScalar = ['string', 'number', 'boolean'].includes(typeof value);
   return isScalar ? JSON.stringify(value).slice(0, 40) : 'not a number';
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

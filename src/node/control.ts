@@ -1,4 +1,4 @@
-import { mkdir, stat } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { StatusReport } from '../../machines/status-report.ts';
@@ -16,6 +16,7 @@ import { findMissingDisk } from '../disk/missing-disk.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { ensureDataDir } from '../etcd/data-dir/ensure-data-dir.ts';
 import { acquireStateLock, type StateLock } from '../etcd/data-dir/state-lock.ts';
+import { pathExists } from '../files/is-file.ts';
 import type { Log } from '../log/create-log.ts';
 import type { HttpNode, HttpServer } from './http-server.ts';
 import { keepOpen } from './keep-open.ts';
@@ -197,11 +198,7 @@ async function keepSocket(
 ): Promise<Server> {
   let served = await serveControl(path, methods, service);
   const look = async () => {
-    const isThere = await stat(path).then(
-      () => true,
-      () => false,
-    );
-    if (isThere) return lookEveryMs;
+    if (await pathExists(path)) return lookEveryMs;
     // Close the old server first, because closing removes the socket file.
     await served.close();
     await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch(() => undefined);

@@ -10,7 +10,7 @@ import {
   QUIET,
 } from './colours.ts';
 import { arrowText, bodyLines, stayingTransitions, transitionText, wrapped } from './labels.ts';
-import { type Arrow, type Box, drawPicture, type Picture, type View } from './picture.ts';
+import { type Arrow, type Box, drawPicture, type Picture, pathTo, type View } from './picture.ts';
 
 /** Renders a chart in Graphviz's DOT language, for `dot -Tsvg`. */
 export function renderDot(chart: Chart, view: View = {}): string {
@@ -173,16 +173,6 @@ function briefText({ kind, trigger }: ChartTransition): readonly string[] {
 
 /** The boxes from the outermost one down to a given box. */
 type Path = readonly Box[];
-
-function pathTo(id: string, boxes: readonly Box[]): Path {
-  for (const box of boxes) {
-    const inner = box.id === id ? [] : pathTo(id, box.boxes);
-    if (box.id === id || inner.length > 0) {
-      return [box, ...inner];
-    }
-  }
-  return [];
-}
 
 /** Clips an arrow at the edge of a compound box, unless the arrow stays inside that box. */
 function edgeOf(name: 'ltail' | 'lhead', path: Path, other: Path): Attributes {

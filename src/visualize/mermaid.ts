@@ -1,7 +1,7 @@
 import type { Chart, ChartTransition } from './chart.ts';
 import { ACTIVE, ACTIVE_PARENT_FILL, colourOf, INK, palettes } from './colours.ts';
 import { arrowText } from './labels.ts';
-import { type Arrow, type Box, drawPicture, type View } from './picture.ts';
+import { type Arrow, type Box, drawPicture, pathTo, type View } from './picture.ts';
 
 /** Writes a chart as a Mermaid `stateDiagram-v2`, one line for each transition. */
 export function renderMermaid(chart: Chart, view: View = {}): string {
@@ -57,8 +57,8 @@ function placeArrow(
   { from, to, transitions }: Arrow,
   boxes: readonly Box[],
 ): { readonly container: string; readonly texts: readonly string[] } {
-  const fromPath = pathTo(from, boxes) ?? [];
-  const toPath = pathTo(to, boxes) ?? [];
+  const fromPath = pathTo(from, boxes).map(({ id }) => id);
+  const toPath = pathTo(to, boxes).map(({ id }) => id);
   let depth = 0;
   while (depth < fromPath.length - 1 && fromPath[depth] === toPath[depth]) {
     depth += 1;
@@ -76,20 +76,6 @@ function placeArrow(
     ].join(' ');
   const arrow = `${idOf(start)} --> ${idOf(end)}`;
   return { container, texts: transitions.map((one) => `${arrow}: ${plain(text(one))}`) };
-}
-
-/** Returns the box ids from the outermost box down to the given one. */
-function pathTo(id: string, boxes: readonly Box[]): readonly string[] | null {
-  for (const box of boxes) {
-    if (box.id === id) {
-      return [id];
-    }
-    const inner = pathTo(id, box.boxes);
-    if (inner !== null) {
-      return [box.id, ...inner];
-    }
-  }
-  return null;
 }
 
 /** Leaf boxes get the colour of their state. Any active box gets the active colour instead. */

@@ -180,3 +180,14 @@ function boxOf(id: string, { scope, opened }: Frame): string {
   const around = keys.map((_, index) => prefix + keys.slice(0, index + 1).join('.'));
   return around.find((box) => !opened.has(box)) ?? id;
 }
+
+/** Returns the boxes from the outermost one down to `id`, or none if there is no such box. */
+export function pathTo(id: string, boxes: readonly Box[]): readonly Box[] {
+  for (const box of boxes) {
+    const inner = box.id === id ? [] : pathTo(id, box.boxes);
+    if (box.id === id || inner.length > 0) {
+      return [box, ...inner];
+    }
+  }
+  return [];
+}

@@ -1,7 +1,6 @@
-import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import { packageRoot } from '../config/e2d-version.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 
 /**
@@ -10,7 +9,7 @@ import { E2dError } from '../errors/e2d-error.ts';
  * @throws E2dError `E2D_NO_PICTURE` if there is no such picture.
  */
 export async function readPicture(name: string): Promise<string> {
-  const file = join(picturesDirectory(), `${name}.svg`);
+  const file = join(packageRoot(), 'visualizations', `${name}.svg`);
   if (!/^\w[\w.-]*$/.test(name)) {
     throw noPicture(name, file);
   }
@@ -19,18 +18,6 @@ export async function readPicture(name: string): Promise<string> {
   } catch (cause) {
     throw noPicture(name, file, cause);
   }
-}
-
-/**
- * Finds the pictures directory next to e2d's package.json, which is above both the sources and the
- * build.
- */
-function picturesDirectory(): string {
-  let directory = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(directory, 'package.json')) && directory !== dirname(directory)) {
-    directory = dirname(directory);
-  }
-  return join(directory, 'visualizations');
 }
 
 function noPicture(name: string, file: string, cause?: unknown): E2dError {

@@ -1,4 +1,4 @@
-import { access, readFile, stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import { badConfig } from '../../config/bad-config.ts';
@@ -18,6 +18,7 @@ import {
   readCredentials,
   readProcessLink,
 } from '../../etcd/process/proc.ts';
+import { pathExists } from '../../files/is-file.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { outdatedFlags } from '../../tls-migration/outdated-flags.ts';
 import type { Invocation } from '../command.ts';
@@ -175,11 +176,7 @@ async function caKeyOption({ flags }: FoundEtcd): Promise<NodeOptions> {
   const authority = flags.get('trusted-ca-file');
   if (authority === undefined || authority !== flags.get('peer-trusted-ca-file')) return {};
   const key = defaultCaKeyPath(authority);
-  const isThere = await stat(key).then(
-    () => true,
-    () => false,
-  );
-  return isThere ? { 'ca-key': key } : {};
+  return (await pathExists(key)) ? { 'ca-key': key } : {};
 }
 
 /** Directories where the service finds etcd without `--etcd-bin-dir`. */
@@ -199,10 +196,7 @@ async function etcdBinaryOptions({ pid }: FoundEtcd, unit: string | null): Promi
   const folder = dirname(program ?? '/usr/bin/etcd');
   if (standardBinDirectories.includes(folder)) return cache;
   // A binary inside a container is not accessible from the host.
-  const isHere = await access(join(folder, 'etcdctl')).then(
-    () => true,
-    () => false,
-  );
+  const isHere = await pathExists(join(folder, 'etcdctl'));
   return isHere ? { ...cache, 'etcd-bin-dir': folder } : cache;
 }
 

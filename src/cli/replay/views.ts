@@ -57,17 +57,19 @@ export async function answer(view: View, context: Answering): Promise<readonly R
   }
 }
 
-function passOf(
+async function passOf(
   { timeline, from, until, progress }: Answering,
   visiting: Pick<PassOptions, 'visit' | 'isOver'> = {},
 ): Promise<readonly RunVerdict[]> {
-  return replayTimeline(timeline, { from, until, ...visiting, onProgress: progress.count });
+  const options = { from, until, ...visiting, onProgress: progress.count };
+  const verdicts = await replayTimeline(timeline, options);
+  progress.end();
+  return verdicts;
 }
 
 async function check(context: Answering): Promise<readonly RunVerdict[]> {
-  const { asJson, chartHash, out, progress } = context;
+  const { asJson, chartHash, out } = context;
   const verdicts = await passOf(context);
-  progress.end();
   if (asJson) {
     const ok = verdicts.every(({ divergence }) => divergence === null);
     out(json({ ok, runs: verdicts.map((verdict) => verdictRecord(verdict, chartHash)) }));
@@ -94,7 +96,7 @@ async function states(context: Answering): Promise<readonly RunVerdict[]> {
 }
 
 async function disagreements(context: Answering): Promise<readonly RunVerdict[]> {
-  const { asJson, out, progress } = context;
+  const { asJson, out } = context;
   const found = new Disagreements();
   const span = { firstMs: 0, lastMs: 0 };
   const visit = (instant: Instant, folded: Folded | null) => {
@@ -104,7 +106,6 @@ async function disagreements(context: Answering): Promise<readonly RunVerdict[]>
     span.lastMs = instant.wallMs;
   };
   const verdicts = await passOf(context, { visit });
-  progress.end();
   const all = found.end();
   if (asJson) out(json(all.map(disagreementRecord)));
   else out(text(disagreementLines(all, { alike: found.alike, ...span })));
@@ -112,7 +113,7 @@ async function disagreements(context: Answering): Promise<readonly RunVerdict[]>
 }
 
 async function why(context: Answering): Promise<readonly RunVerdict[]> {
-  const { asJson, out, progress } = context;
+  const { asJson, out } = context;
   const explainers = new Map<NamedRun, Explainer>();
   const stateSince = new Map<NamedRun, number>();
   const latest: { at: Visited | null } = { at: null };
@@ -124,7 +125,6 @@ async function why(context: Answering): Promise<readonly RunVerdict[]> {
     latest.at = { instant, folded, before };
   };
   const verdicts = await passOf(context, { visit });
-  progress.end();
   if (latest.at === null) return verdicts;
   const { instant, folded, before } = latest.at;
   const explainer = explainers.get(instant.run) ?? new Explainer();
@@ -147,7 +147,7 @@ async function picture(
   { format, file, chart }: Extract<View, { kind: 'picture' }>,
   context: Answering,
 ): Promise<readonly RunVerdict[]> {
-  const { timeline, out, progress } = context;
+  const { timeline, out } = context;
   refuseSeveralNodes(timeline);
   const latest: { at: Visited | null; previousState: string } = { at: null, previousState: '' };
   const visit = (instant: Instant, folded: Folded | null, before: string | null) => {
@@ -155,7 +155,6 @@ async function picture(
     latest.at = { instant, folded, before };
   };
   const verdicts = await passOf(context, { visit });
-  progress.end();
   if (latest.at === null) return verdicts;
   const { instant, folded } = latest.at;
   const decision = folded?.snapshot.context.decision ?? null;
@@ -170,7 +169,7 @@ async function whatIf(
   { change, texts }: Extract<View, { kind: 'what-if' }>,
   context: Answering,
 ): Promise<readonly RunVerdict[]> {
-  const { asJson, out, progress } = context;
+  const { asJson, out } = context;
   const others = new Map<NamedRun, WhatIf>();
   const first: { found: Difference | null } = { found: null };
   const visit = (instant: Instant, folded: Folded | null) => {
@@ -181,7 +180,6 @@ async function whatIf(
     if (difference !== null) first.found = { instant, difference };
   };
   const verdicts = await passOf(context, { visit, isOver: () => first.found !== null });
-  progress.end();
   const entries = verdicts.reduce((sum, { same }) => sum + same, 0);
   const { found } = first;
   const record = found === null ? null : differenceRecord(found.instant, found.difference);

@@ -1,4 +1,5 @@
 import type { Entry } from '../entry.ts';
+import { isObject } from './same-json.ts';
 
 type RecordedEvent = Entry['event'];
 
@@ -123,7 +124,5 @@ function listOf(list: unknown): readonly unknown[] {
 
 /** Returns a field of a value that came from a file; undefined when there is none. */
 function at(value: unknown, key: string): unknown {
-  return typeof value === 'object' && value !== null
-    ? (value as Readonly<Record<string, unknown>>)[key]
-    : undefined;
+  return isObject(value) ? value[key] : undefined;
 }

@@ -2,7 +2,7 @@ import type { Decision } from '../../../machines/lifecycle/decision.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { Entry } from '../entry.ts';
 import type { Folded } from './run-fold.ts';
-import { sameJson } from './same-json.ts';
+import { isPlainObject, sameJson } from './same-json.ts';
 
 /** Everything that the log and the statechart say about a node's state at one entry. */
 export interface Explanation {
@@ -96,8 +96,4 @@ const longest = 120;
 function short(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing';
   return text.length <= longest ? text : `${text.slice(0, longest - 1)}…`;
-}
-
-function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

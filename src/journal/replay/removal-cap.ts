@@ -28,7 +28,7 @@ export class RemovalCap {
     const isReplacement = event.type === 'xstate.done.actor.replaceMember';
     if (!isReplacement && event.type !== 'xstate.done.actor.remove') return null;
     const cap = context.settings.policy.maxRemovalsPerHour;
-    const { kind, memberId, rule } = readOutcome(event['output']);
+    const { kind, memberId, refusal } = Object(event['output']);
     const members = isReplacement ? answeredMembers(context) : (context.observation?.members ?? []);
     // A replacement removes the member at our own address, and reports the one that it added.
     const removed = isReplacement
@@ -46,7 +46,7 @@ export class RemovalCap {
         because: `the removal of ${removed.id} would have been refused (S14): ${sentence}`,
       };
     }
-    if (kind !== 'refused' || rule !== 'S14' || cap <= recordedCap) return null;
+    if (kind !== 'refused' || refusal?.rule !== 'S14' || cap <= recordedCap) return null;
     const { clusterId } = context.identity;
     return {
       outcome: { kind: 'done', clusterId: clusterId ?? '', members, memberId: '' },
@@ -57,22 +57,4 @@ export class RemovalCap {
 
 function answeredMembers({ answer }: NodeContext): readonly Member[] {
   return answer.kind === 'answers' ? answer.members : [];
-}
-
-interface Outcome {
-  readonly kind: unknown;
-  readonly memberId: unknown;
-  /** The rule that a refusal names. */
-  readonly rule: unknown;
-}
-
-function readOutcome(output: unknown): Outcome {
-  const { kind, memberId, refusal } = fieldsOf(output);
-  return { kind, memberId, rule: fieldsOf(refusal)['rule'] };
-}
-
-function fieldsOf(
-  value: unknown,
-): Readonly<Record<'kind' | 'memberId' | 'refusal' | 'rule', unknown>> {
-  return Object.assign({ kind: null, memberId: null, refusal: null, rule: null }, value);
 }

@@ -33,3 +33,7 @@ export function isObject(value: unknown): value is Fields {
 function plain(value: unknown): unknown {
   return typeof value === 'number' && !Number.isFinite(value) ? null : value;
 }
+
+export function isPlainObject(value: unknown): value is Fields {
+  return isObject(value) && !Array.isArray(value);
+}

@@ -160,8 +160,6 @@ function nameIn({ header, entry }: Unnamed): string | null {
 }
 
 function identityName(holder: unknown): string | null {
-  if (typeof holder !== 'object' || holder === null || !('identity' in holder)) return null;
-  const { identity } = holder;
-  if (typeof identity !== 'object' || identity === null || !('name' in identity)) return null;
-  return typeof identity.name === 'string' && identity.name !== '' ? identity.name : null;
+  const name: unknown = Object(holder).identity?.name;
+  return typeof name === 'string' && name !== '' ? name : null;
 }

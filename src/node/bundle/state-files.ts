@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { recordingsOf } from '../../config/paths.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { bytesOf } from '../../journal/log-bytes.ts';
 import { compressedSuffix, parseSegmentName } from '../../journal/segment-name.ts';
 
@@ -18,14 +19,15 @@ export interface SegmentFile {
 export async function listSegments(stateDir: string): Promise<readonly SegmentFile[]> {
   const directory = recordingsOf(stateDir);
   const found = new Map<string, SegmentFile>();
-  for (const file of (await readdir(directory, { withFileTypes: true }).catch(ifMissing)) ?? []) {
+  const files = await readdir(directory, { withFileTypes: true }).catch(nullIfMissing);
+  for (const file of files ?? []) {
     const parsed = parseSegmentName(file.name);
     if (parsed === null || !file.isFile()) continue;
     const path = join(directory, file.name);
     const name = parsed.isCompressed ? file.name.slice(0, -compressedSuffix.length) : file.name;
     const info =
-      (await stat(path).catch(ifMissing)) ??
-      (await stat(`${path}${compressedSuffix}`).catch(ifMissing));
+      (await stat(path).catch(nullIfMissing)) ??
+      (await stat(`${path}${compressedSuffix}`).catch(nullIfMissing));
     if (info !== null) found.set(name, { name, modifiedMs: info.mtimeMs });
   }
   return [...found.values()].sort(
@@ -47,14 +49,9 @@ export async function readSegment(stateDir: string, name: string): Promise<Buffe
 
 /** Returns the last bytes of a file, or null if it does not exist. */
 export async function readTail(path: string, maxBytes: number) {
-  const info = await stat(path).catch(ifMissing);
+  const info = await stat(path).catch(nullIfMissing);
   if (info === null || !info.isFile()) return null;
   const start = Math.max(0, info.size - maxBytes);
   const chunks: Buffer[] = await createReadStream(path, { start, end: info.size }).toArray();
   return { bytes: Buffer.concat(chunks), isCut: start > 0 };
-}
-
-function ifMissing(error: NodeJS.ErrnoException): null {
-  if (error.code === 'ENOENT') return null;
-  throw error;
 }

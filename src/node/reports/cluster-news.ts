@@ -51,21 +51,17 @@ const electionMs = 5_000;
  */
 export function clusterEventReporter(): (step: Step) => readonly News[] {
   const tellers = [
-    ...[
-      quorumNews(),
-      recoveryEvents(),
-      peerEvents(),
-      removalEvents(),
-      databaseFullLogEvents(),
-      freeSpaceLogEvents(),
-    ],
-    ...[
-      restoreEvents(),
-      backupStoreEvents(),
-      finalSnapshotLogEvents(),
-      memberNews(),
-      pauseEvents(),
-    ],
+    quorumNews(),
+    recoveryEvents(),
+    peerEvents(),
+    removalEvents(),
+    databaseFullLogEvents(),
+    freeSpaceLogEvents(),
+    restoreEvents(),
+    backupStoreEvents(),
+    finalSnapshotLogEvents(),
+    memberNews(),
+    pauseEvents(),
     defragmentationLogEvents(),
     controlLogEvents,
     shutdownLogEvents,
@@ -114,25 +110,16 @@ function quorumNews(): (step: Step) => readonly News[] {
     [told, lostAtMs, hadQuorum] = [null, null, true];
     if (was === null) return [];
     const { name } = context.identity;
-    return was === 'quorum.lost'
-      ? [
-          {
-            level: 'warn',
-            news: 'quorum.back',
-            sentence: isBack
-              ? `${name} regained quorum after ${lasted}`
-              : `${name} has quorum. e2d waited ${lasted} for it after starting`,
-          },
-        ]
-      : [
-          {
-            level: 'warn',
-            news: 'etcd.back',
-            sentence: isBack
-              ? `etcd on ${name} is serving again after ${lasted}`
-              : `etcd on ${name} is serving. e2d waited ${lasted} for it after starting`,
-          },
-        ];
+    if (was === 'quorum.lost') {
+      const sentence = isBack
+        ? `${name} regained quorum after ${lasted}`
+        : `${name} has quorum. e2d waited ${lasted} for it after starting`;
+      return [{ level: 'warn', news: 'quorum.back', sentence }];
+    }
+    const sentence = isBack
+      ? `etcd on ${name} is serving again after ${lasted}`
+      : `etcd on ${name} is serving. e2d waited ${lasted} for it after starting`;
+    return [{ level: 'warn', news: 'etcd.back', sentence }];
   };
 }
 

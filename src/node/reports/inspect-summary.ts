@@ -53,7 +53,7 @@ function factSummary(event: NodeEvent): string {
     case 'operator.hurry.requested':
       return 'immediate shutdown requested';
     default:
-      return otherSummary(event);
+      return event.type;
   }
 }
 
@@ -63,11 +63,6 @@ function gossipSummary(peers: readonly Peer[]): string {
     ({ name, liveness, status }) => `${name} ${liveness === 'alive' ? status : liveness}`,
   );
   return `gossip shows ${seen.join(', ')}`;
-}
-
-/** The fallback for an event type that has no summary. */
-function otherSummary({ type }: { readonly type: string }): string {
-  return type;
 }
 
 function answerSummary(answer: ClusterAnswer): string {

@@ -1,4 +1,3 @@
-import { access } from 'node:fs/promises';
 import { asyncScheduler } from 'rxjs';
 import { memberName } from '../../../machines/quorum.ts';
 import { shadowChangeMessage, wishOf } from '../../../machines/wishes.ts';
@@ -9,6 +8,7 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { createReadOnlyPool } from '../../etcd/client/reading-endpoint.ts';
+import { pathExists } from '../../files/is-file.ts';
 import type { Log } from '../../log/create-log.ts';
 import { compareMembers } from '../../member/compare-members.ts';
 import { localDialOverrides } from '../../member/dialled-own.ts';
@@ -75,11 +75,7 @@ export async function runShadow(
  * An observing e2d must not share a state dir with an active one, which its files would mislead.
  */
 async function refuseActingState({ stateDir }: NodeConfig): Promise<void> {
-  const isThere = await access(activeMarkerPath(stateDir)).then(
-    () => true,
-    () => false,
-  );
-  if (!isThere) return;
+  if (!(await pathExists(activeMarkerPath(stateDir)))) return;
   throw new E2dError(`${stateDir} is the state directory of an e2d that is not in observe mode.`, {
     code: 'E2D_STATE_DIR',
     remedy: 'Use a separate --state-dir with --observe.',
