@@ -11,6 +11,7 @@ import {
   publishedBy,
 } from '../index.ts';
 import type { NodeSettings } from '../node/settings.ts';
+import { actorEndOf } from './actor-end.ts';
 import { mapValues } from './chart-setup.ts';
 import { faultOf } from './params.ts';
 import { type Action, effectOf, messageOf, runChart, type StepEffect } from './run-chart.ts';
@@ -84,7 +85,7 @@ function route(snapshot: NodeSnapshot, event: AnyEventObject): readonly Delivery
     const [to] = state.split('.') as [ChartName];
     return [{ to, event: { type: `xstate.after.${timer}.${state}` } }];
   }
-  const [, id] = /^xstate\.(?:done|error)\.actor\.(.+)$/.exec(event.type) ?? [];
+  const id = actorEndOf(event.type)?.id;
   if (id === undefined) return broadcast(event).filter(({ to }) => isActive(snapshot.charts[to]));
   const to = ownerOf(snapshot, id);
   return to === null ? [] : [{ to, event }];

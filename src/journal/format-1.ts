@@ -1,3 +1,4 @@
+import { actorEndOf } from '../../machines/runtime/actor-end.ts';
 import { delayNameOf, timerEvent } from '../../machines/runtime/timers.ts';
 import type { Entry, Header } from './entry.ts';
 import { activeStates } from './replay/state-paths.ts';
@@ -49,10 +50,7 @@ export class Format1Translator {
   }
 
   #contradiction({ atMs, event, state, effects }: Entry): string | null {
-    const answered =
-      timerName(event.type) === null
-        ? /^xstate\.(?:done|error)\.actor\.(.+)$/.exec(event.type)?.[1]
-        : event.type;
+    const answered = timerName(event.type) === null ? actorEndOf(event.type)?.id : event.type;
     const isUnrequested = answered !== undefined && this.#requested?.has(answered) === false;
     const isEarlier = atMs < this.#atMs;
     const hasChanged = state !== this.#state || effects.length > 0;

@@ -1,5 +1,6 @@
 import type { MemberId } from '../../../machines/facts.ts';
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
+import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { type Wish, wishOf } from '../../../machines/wishes.ts';
 import type { Entry } from '../entry.ts';
@@ -115,12 +116,12 @@ export class Disagreements {
 
   /** Handles a finished effect: either its result has come about, or it was abandoned. */
   #finish(label: string, { event }: Entry, atMs: number): void {
-    const [, outcome, id = ''] = /^xstate\.(done|error)\.actor\.(.+)$/.exec(event.type) ?? [];
+    const { id = '', hasFailed } = actorEndOf(event.type) ?? {};
     const words = this.#inProgress.get(`${label} ${id}`);
     if (words === undefined) return;
     this.#inProgress.delete(`${label} ${id}`);
-    const result = Object(outcome === 'done' ? event['output'] : event['error']);
-    const fault = outcome === 'error' ? result : result.fault;
+    const result = Object(hasFailed ? event['error'] : event['output']);
+    const fault = hasFailed ? result : result.fault;
     if (result.kind === 'refused' || (fault !== undefined && fault.code === 'unavailable')) {
       this.#pending.delete(words);
     } else if (fault !== undefined) {

@@ -1,3 +1,4 @@
+import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { firstEvent, firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
@@ -103,7 +104,7 @@ export class RunReplay {
   }
 
   #replay(header: Header, entry: Entry, compare: boolean): Folded | null {
-    const finished = /^xstate\.(?:done|error)\.actor\.(.+)$/.exec(entry.event.type)?.[1];
+    const finished = actorEndOf(entry.event.type)?.id;
     if (finished !== undefined) this.#running.delete(finished);
     try {
       const step = { ...this.#step(header, entry), entry, before: this.#snapshot };

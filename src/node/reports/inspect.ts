@@ -4,6 +4,7 @@ import type {
   InspectReport,
   RecordingReport,
 } from '../../../machines/inspect-report.ts';
+import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import { ownReasonOf, type Reason } from '../../../machines/runtime/reason.ts';
 import { type NodeSnapshot, ownerOf, timerState } from '../../../machines/runtime/snapshot.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
@@ -105,7 +106,7 @@ export class Inspection {
   }
 
   #noteActors({ event, effects, atMs, snapshot }: DriverEntry): void {
-    const [, ended] = /^xstate\.(?:done|error)\.actor\.(.+)$/.exec(event.type) ?? [];
+    const ended = actorEndOf(event.type)?.id;
     if (ended !== undefined) this.#actors.delete(ended);
     for (const effect of effects) {
       if (effect.kind === 'stop') this.#actors.delete(effect.id);

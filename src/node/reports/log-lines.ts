@@ -5,6 +5,7 @@ import { memberName } from '../../../machines/quorum.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { refusesSettings } from '../../../machines/rolling-restart/progress.ts';
+import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
@@ -122,9 +123,9 @@ const remindEveryMs = 3_600_000;
 function repeatedFailureFilter(): (entry: DriverEntry) => boolean {
   const told = new Map<string, { readonly message: string; readonly atMs: number }>();
   return ({ event, atMs }) => {
-    const [, outcome, id] = /^xstate\.(done|error)\.actor\.(.+)$/.exec(event.type) ?? [];
+    const { id, hasFailed } = actorEndOf(event.type) ?? {};
     if (id === undefined) return false;
-    if (outcome === 'done') {
+    if (!hasFailed) {
       told.delete(id);
       return false;
     }
