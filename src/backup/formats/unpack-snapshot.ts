@@ -5,7 +5,7 @@ import { corrupt } from './format-errors.ts';
 import { Layers, type LayersOptions, tooBig } from './layers.ts';
 import { PassingBytes } from './passing-bytes.ts';
 import { PrivateFile } from './private-file.ts';
-import { untilAborted } from './until-aborted.ts';
+import { chunksUntilAborted } from './until-aborted.ts';
 
 /** The sizes and hashes of a snapshot, as recorded when it was taken. */
 export interface ExpectedSnapshot {
@@ -53,7 +53,7 @@ export async function unpackSnapshot(
   const { isScratch = false, expected } = options;
   const hashed = !isScratch || expected === undefined;
   const passed = new PassingBytes({ hashed });
-  const reader = new ChunkReader(passed.of(untilAborted(source, options.signal)));
+  const reader = new ChunkReader(passed.of(chunksUntilAborted(source, options.signal)));
   try {
     const file = await PrivateFile.create(options.to);
     try {

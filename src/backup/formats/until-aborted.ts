@@ -1,5 +1,7 @@
+import { untilAborted } from '../store/retry.ts';
+
 /** Yields `chunks` until `signal` aborts, then throws its reason without waiting for a chunk. */
-export async function* untilAborted(
+export async function* chunksUntilAborted(
   chunks: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
@@ -7,7 +9,7 @@ export async function* untilAborted(
   let stuck = false;
   try {
     for (;;) {
-      const result = await orAborted(source.next(), signal);
+      const result = await untilAborted(source.next(), signal);
       if (result.done === true) return;
       yield result.value;
     }
@@ -20,14 +22,4 @@ export async function* untilAborted(
     if (stuck) closed?.catch(() => undefined);
     else await closed;
   }
-}
-
-function orAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    if (signal.aborted) abort();
-    signal.addEventListener('abort', abort, { once: true });
-    const forget = () => signal.removeEventListener('abort', abort);
-    work.then(resolve, reject).finally(forget);
-  });
 }

@@ -11,6 +11,7 @@ import { type PackSummary, packSnapshot } from '../formats/pack-snapshot.ts';
 import { PassingBytes } from '../formats/passing-bytes.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, OpenStore } from '../store/object-store.ts';
+import { untilAborted } from '../store/retry.ts';
 import { withStallGuard } from './end-hold-up.ts';
 import {
   counted,
@@ -276,7 +277,8 @@ class Upload {
     const bounds = { signal: deadline(cleanUpMs) };
     for (const [place, key] of this.#attempted.entries()) {
       try {
-        await withinSignal(this.#objects.remove(key, bounds), bounds.signal);
+        // The store may ignore the signal.
+        await untilAborted(this.#objects.remove(key, bounds), bounds.signal);
       } catch (failure) {
         for (const left of this.#attempted.slice(place)) this.#onLeftBehind?.(left, failure);
         return;
@@ -292,14 +294,6 @@ class Upload {
     const exists = problem instanceof E2dError && problem.code === 'E2D_STORE_EXISTS';
     return exists && latest === this.#uploadMarkerKey;
   }
-}
-
-/** Waits for `work` only until `signal` aborts, even if the store ignores the signal. */
-function withinSignal<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    signal.addEventListener('abort', () => reject(signal.reason), { once: true });
-    work.then(resolve, reject);
-  });
 }
 
 function json(value: unknown): string {
