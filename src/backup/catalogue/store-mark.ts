@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import { E2dError } from '../../errors/e2d-error.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
+import { jsonBody } from '../store/source.ts';
+import { isAlreadyExistsError } from '../store/store-error.ts';
 
 /**
  * The marker file at the root of every backup store that e2d has written to. A location without the
@@ -24,14 +25,10 @@ export async function markStore(
 ): Promise<string | null> {
   const mark: StoreMark = { version: 1, id };
   try {
-    await objects.create(MARK_FILE, textOf(mark), bounds);
+    await objects.create(MARK_FILE, jsonBody(mark), bounds);
     return mark.id;
   } catch (problem) {
-    if (problem instanceof E2dError && problem.code === 'E2D_STORE_EXISTS') return null;
+    if (isAlreadyExistsError(problem)) return null;
     throw problem;
   }
-}
-
-async function* textOf(mark: StoreMark): AsyncGenerator<Uint8Array> {
-  yield Buffer.from(`${JSON.stringify(mark, null, 2)}\n`);
 }

@@ -1,8 +1,9 @@
 import type { CoverageRecord } from '../../../machines/backup/coverage-records.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChainStart } from '../chain/running-hash.ts';
 import { coverageRecordKey } from '../chain/stored-chain.ts';
 import type { ObjectStore } from '../store/object-store.ts';
+import { textBody } from '../store/source.ts';
+import { isAlreadyExistsError } from '../store/store-error.ts';
 
 interface QueueParts {
   readonly objects: () => Promise<ObjectStore>;
@@ -65,17 +66,13 @@ export class RecordQueue {
     for (;;) {
       const next = this.#queued.find(({ start }) => !isHeld(start.snapshotId));
       if (next === undefined) return;
-      const body = Buffer.from(`${next.record.kind}\n`);
+      const body = `${next.record.kind}\n`;
       const key = coverageRecordKey(next.start, next.record);
-      await (await objects()).create(key, once(body), { signal }).catch((problem: unknown) => {
-        if (!(problem instanceof E2dError) || problem.code !== 'E2D_STORE_EXISTS') throw problem;
+      await (await objects()).create(key, textBody(body), { signal }).catch((problem: unknown) => {
+        if (!isAlreadyExistsError(problem)) throw problem;
       });
       this.#queued = this.#queued.filter((one) => one !== next);
       onStored(body.length);
     }
   }
-}
-
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield bytes;
 }

@@ -15,6 +15,8 @@ import { BrokenChain } from '../chain/broken-chain.ts';
 import { BackupReader } from '../snapshots/backup-reader.ts';
 import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import { jsonBody } from '../store/source.ts';
+import { isAlreadyExistsError } from '../store/store-error.ts';
 import { contentBytesOf, replaySpaceBytes, requireRoom } from './disk-room.ts';
 import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
 import { planToTest } from './plan-to-test.ts';
@@ -56,16 +58,14 @@ export async function restoreTestEntry(
 /** A result's name has a resolution of one second, so another test may have taken it. */
 async function storeProof(id: string, proof: RestoreTestRecord, parts: ProofParts): Promise<void> {
   const { snapshots, clock, signal } = parts;
-  const body = Buffer.from(`${JSON.stringify(storedProof(proof), null, 2)}\n`);
   const nowMs = clock.wallTime().getTime();
   for (let later = 0; ; later += 1) {
     try {
       const key = proofKey(id, nowMs + later * 1_000);
-      await snapshots.catalogue.store.objects.create(key, one(body), { signal });
+      await snapshots.catalogue.store.objects.create(key, jsonBody(storedProof(proof)), { signal });
       return;
     } catch (problem) {
-      const isTaken = problem instanceof E2dError && problem.code === 'E2D_STORE_EXISTS';
-      if (!isTaken || later >= mostSecondsLater) throw problem;
+      if (!isAlreadyExistsError(problem) || later >= mostSecondsLater) throw problem;
     }
   }
 }
@@ -190,7 +190,3 @@ async function fetchForRestoreTest(entry: SnapshotEntry, request: ProofFetch): P
 
 /** The errors that mean that the snapshot itself is bad. */
 const blamed = new Set(['E2D_SNAPSHOT_CORRUPT', 'E2D_SNAPSHOT_EMPTY']);
-
-async function* one(body: Uint8Array) {
-  yield body;
-}

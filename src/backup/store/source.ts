@@ -20,3 +20,12 @@ export class Source implements AsyncIterable<Uint8Array> {
     if (this.#failure !== null) throw this.#failure.error;
   }
 }
+
+/** Returns the body of a small text object. */
+export async function* textBody(text: string): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(text);
+}
+
+export function jsonBody(value: unknown): AsyncGenerator<Uint8Array> {
+  return textBody(`${JSON.stringify(value, null, 2)}\n`);
+}

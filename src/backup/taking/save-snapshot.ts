@@ -3,7 +3,7 @@ import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { anySignal, deadline } from '../../clock/deadline.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import type { E2dError } from '../../errors/e2d-error.ts';
 import { renderBackupMeta } from '../catalogue/backup-meta.ts';
 import { type Begun, dataKey, metaKey, recordKey, uploadMarkerKey } from '../catalogue/layout.ts';
 import { corrupt } from '../formats/format-errors.ts';
@@ -12,6 +12,8 @@ import { PassingBytes } from '../formats/passing-bytes.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, OpenStore } from '../store/object-store.ts';
 import { untilAborted } from '../store/retry.ts';
+import { jsonBody, textBody } from '../store/source.ts';
+import { isAlreadyExistsError } from '../store/store-error.ts';
 import { withStallGuard } from './end-hold-up.ts';
 import {
   counted,
@@ -144,10 +146,10 @@ async function uploadAll(upload: Upload, facts: Facts, work: Work): Promise<Snap
   const { id, takenAtMs, members, status } = facts;
   const { lineage } = options.describe;
   const begun: Begun = { lineage, begunAt: utcSeconds(takenAtMs) };
-  await upload.create(uploadMarkerKey(id), textBody(json(begun)), bounds);
+  await upload.create(uploadMarkerKey(id), jsonBody(begun), bounds);
   const packed = await uploadData(upload, id, work);
   const record = recordOf(facts, packed, options);
-  await upload.create(recordKey(id), textBody(json(record)), bounds);
+  await upload.create(recordKey(id), jsonBody(record), bounds);
   const voters = members.filter(({ learner }) => !learner).length;
   const meta = renderBackupMeta({
     etcdVersion: status.version,
@@ -291,15 +293,6 @@ class Upload {
    */
   #isAnothers(problem: unknown): boolean {
     const [latest] = this.#attempted;
-    const exists = problem instanceof E2dError && problem.code === 'E2D_STORE_EXISTS';
-    return exists && latest === this.#uploadMarkerKey;
+    return isAlreadyExistsError(problem) && latest === this.#uploadMarkerKey;
   }
-}
-
-function json(value: unknown): string {
-  return `${JSON.stringify(value, null, 2)}\n`;
-}
-
-async function* textBody(text: string): AsyncGenerator<Uint8Array> {
-  yield Buffer.from(text);
 }

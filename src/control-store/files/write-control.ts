@@ -1,5 +1,6 @@
 import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
 import type { Bounds, ObjectStore } from '../../backup/store/object-store.ts';
+import { textBody } from '../../backup/store/source.ts';
 import { isAlreadyExistsError } from '../../backup/store/store-error.ts';
 import { type Answer, renderCommand, renderSpec } from './control-messages.ts';
 import {
@@ -47,11 +48,11 @@ export async function addCommand(
       if (lineage !== null) {
         await objects.create(
           commandLineageKeyOf(key),
-          bodyOf(ownFile({ lineage, backup })),
+          textBody(ownFile({ lineage, backup })),
           bounds,
         );
       }
-      await objects.create(key, bodyOf(renderCommand({ ...command, timestamp })), bounds);
+      await objects.create(key, textBody(renderCommand({ ...command, timestamp })), bounds);
       return { ...command, key, timestamp };
     } catch (problem) {
       if (!isAlreadyExistsError(problem)) throw problem;
@@ -77,8 +78,4 @@ export function writeAnswer(objects: ObjectStore, answer: Answer, bounds: Bounds
 
 function nanosecondsOf(now: Date): string {
   return `${now.getTime()}000000`;
-}
-
-async function* bodyOf(text: string): AsyncGenerator<Uint8Array> {
-  yield Buffer.from(text);
 }
