@@ -1,26 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { restorePointName } from '../../../machines/backup/snapshot-id.ts';
-import {
-  type Fetched,
-  type ManualRestore,
-  withManualRestore,
-} from '../../backup/restore/by-hand.ts';
+import { type ManualRestore, withManualRestore } from '../../backup/restore/by-hand.ts';
 import type { ManualRestoreSource } from '../../backup/restore/hand-source.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { locateEtcd } from '../../etcd/binaries/locate.ts';
-import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import type { Invocation } from '../command.ts';
 import { nodeConfigOf } from '../etcd/own-cluster.ts';
-import { etcdSearch } from '../etcd/search.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
-import { momentFlags } from '../snapshot/moment-flags.ts';
+import { locateEtcdFor } from '../snapshot/locate-etcd.ts';
 import { momentOf } from '../snapshot/moment-of.ts';
 import { confirmLineage } from './carry-out.ts';
+import { pinnedTo } from './chosen-moment.ts';
 import { withSource } from './hand-source.ts';
 import { memberPlanOf } from './member-plan.ts';
 import { renderPreview, renderReceipt } from './render.ts';
@@ -31,11 +25,7 @@ export async function run(invocation: Invocation): Promise<number> {
     // Validate the flags before downloading anything.
     memberPlanOf(membersGiven(invocation), config, null);
     const { signal } = session;
-    const { terminal } = invocation;
-    const binaries = await locateEtcd({
-      ...(await etcdSearch(invocation, signal)),
-      onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
-    });
+    const binaries = await locateEtcdFor(invocation, signal);
     const parts = { config, binaries, clock: systemClock, signal };
     return withSource(invocation, session, (source) =>
       withManualRestore(parts, async (restore) => {
@@ -70,7 +60,9 @@ async function restoreFrom(
       },
     })
     .finally(() => progress.end());
-  const seen = pinnedCall(invocation, source, fetched);
+  const { id, revision } = fetched.facts;
+  const name = fetched.changesUpTo === null ? id : restorePointName(id, revision);
+  const seen = source.kind === 'file' ? invocation : pinnedTo(name, invocation);
   const nowMs = systemClock.wallTime().getTime();
   const preview = renderPreview({ fetched, restore, memberPlan, config, binaries, nowMs });
   terminal.err(preview);
@@ -106,18 +98,4 @@ function membersGiven(invocation: Invocation) {
 async function storedBytes(source: ManualRestoreSource): Promise<number> {
   if (source.kind === 'file') return (await stat(source.path)).size;
   return source.plan.entry.storedBytes;
-}
-
-/** Pins the command to the fetched backup, so that running it later does not pick a newer one. */
-function pinnedCall(
-  invocation: Invocation,
-  source: ManualRestoreSource,
-  fetched: Fetched,
-): Invocation {
-  if (source.kind === 'file') return invocation;
-  const { id, revision } = fetched.facts;
-  const { flags } = invocation;
-  const given = flags.given.filter(({ option }) => !(option in momentFlags));
-  const name = fetched.changesUpTo === null ? id : restorePointName(id, revision);
-  return { ...invocation, args: [name], flags: { ...flags, given } };
 }

@@ -1,6 +1,5 @@
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
-import { resolvePaths } from '../../config/paths.ts';
 import { askInspection, askReceipt, askRestoreBlocker, wayTo } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
@@ -13,15 +12,6 @@ import { followRestore } from './follow.ts';
 import { renderReceipt } from './receipt.ts';
 import { refused, refuseOtherLineage } from './refusals.ts';
 import { RestoreWatch } from './watch.ts';
-
-export interface Folders {
-  readonly dataDir: string;
-  readonly stateDir: string;
-}
-
-export function foldersOf({ values, environment }: Session): Folders {
-  return resolvePaths(values, environment);
-}
 
 /** Not every command that requests a restore has the `--timeout` and `--wait` flags. */
 function limitsIn(invocation: Invocation) {

@@ -5,6 +5,7 @@ import { largest } from '../../../machines/largest.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { nameOfPlan, requestNamed } from '../../backup/snapshots/follow-plan.ts';
 import type { Invocation } from '../command.ts';
+import { momentFlags } from '../snapshot/moment-flags.ts';
 import { momentOf } from '../snapshot/moment-of.ts';
 import { printWarnings } from '../snapshot/session.ts';
 import { refused } from './refusals.ts';
@@ -66,4 +67,10 @@ export async function shownPlan(plan: RestorePlan, backup: BackupReader): Promis
 export function newestListed(lineage: string, { contents }: BackupReader): number {
   const logs = [...contents.logs.values()].filter(({ start }) => start.lineage === lineage);
   return largest(logs.map(newestIn));
+}
+
+/** Pins a command to one restore point, so that running it later does not pick a newer one. */
+export function pinnedTo(name: string, invocation: Invocation): Invocation {
+  const given = invocation.flags.given.filter(({ option }) => !(option in momentFlags));
+  return { ...invocation, args: [name], flags: { ...invocation.flags, given } };
 }

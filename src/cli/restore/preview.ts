@@ -3,14 +3,13 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { isBehind, type LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import { joinWithAnd } from '../../../machines/in-series.ts';
-import { largest } from '../../../machines/largest.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { salvageOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
-import { testOutcomeNames } from '../snapshot/render.ts';
+import { linesOf, testOutcomeNames } from '../snapshot/render.ts';
 import { damageLines } from './damaged-data.ts';
 import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
 import { formatRevisionRange } from './receipt.ts';
@@ -70,8 +69,7 @@ export function renderRollback(parts: PreviewParts): string {
 export function renderApproval(parts: PreviewParts): string {
   const range = discardedRangeOf(parts);
   return [
-    ...snapshotLines(parts),
-    '',
+    snapshotLines(parts),
     ...atStakeLines(parts),
     ...(range === null ? [] : [`Will be discarded: at least ${formatRevisionRange(range)}.`]),
     '',
@@ -95,8 +93,7 @@ export function renderRebuild(parts: PreviewParts): string {
           ],
   );
   return [
-    ...snapshotLines(parts),
-    '',
+    snapshotLines(parts),
     `The cluster will be rebuilt from this snapshot, with ${node.name} as its first member.`,
     keptLine(parts),
     ...(isOwn ? [] : [`Will be discarded: all writes of lineage ${cluster.lineage}.`]),
@@ -112,13 +109,9 @@ export function renderRebuild(parts: PreviewParts): string {
   ].join('\n');
 }
 
-function snapshotLines(parts: PreviewParts): readonly string[] {
-  const rows = [
-    ['snapshot', parts.entry.id],
-    ...snapshotFacts(parts).filter(([, fact]) => fact !== '?'),
-  ];
-  const width = largest(rows.map(([name = '']) => name.length));
-  return rows.map(([name = '', fact]) => `${name.padEnd(width)}  ${fact}`);
+function snapshotLines(parts: PreviewParts): string {
+  const facts = snapshotFacts(parts).filter(([, fact]) => fact !== '?');
+  return linesOf([['snapshot', parts.entry.id], ...facts]);
 }
 
 function atStakeLines(parts: PreviewParts): readonly string[] {

@@ -6,6 +6,7 @@ import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { throwOnConfigProblems } from '../../config/bad-config.ts';
 import { openFindings } from '../../config/given.ts';
+import { resolvePaths } from '../../config/paths.ts';
 import { decideTls } from '../../config/tls-files.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
@@ -14,7 +15,7 @@ import { askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
-import { carryOut, confirmLineage, foldersOf } from './carry-out.ts';
+import { carryOut, confirmLineage } from './carry-out.ts';
 import { withOwnCheck } from './damaged-data.ts';
 import { ownDataEnd } from './own-data-end.ts';
 import { planRecovery, type RecoveryFindings, viewOf } from './plan-recovery.ts';
@@ -29,7 +30,7 @@ const lookEveryMs = 500;
 /** S15: shows what remains of a cluster without quorum, and rebuilds it after confirmation. */
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
-    const { dataDir, stateDir } = foldersOf(session);
+    const { dataDir, stateDir } = resolvePaths(session.values, session.environment);
     const timeoutMs = Number(ownFlag('timeout', invocation));
     const ask = () => askStatus(stateDir, { timeoutMs, signal: session.signal });
     const told = await settledReport(ask, invocation, session);
@@ -90,7 +91,7 @@ async function findRecoverySources(
   const pool = createEndpointPool(await tlsOf(invocation, session));
   try {
     const { cluster } = report;
-    const { dataDir, stateDir } = foldersOf(session);
+    const { dataDir, stateDir } = resolvePaths(session.values, session.environment);
     // The caller may be allowed to query the node, but not to read its files.
     const identity = await readIdentity(stateDir).catch(() => null);
     const { parentLineage } = identity?.lineage === cluster.lineage ? identity : {};

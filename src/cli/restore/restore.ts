@@ -11,12 +11,17 @@ import { askLogPosition, askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
-import { momentFlags } from '../snapshot/moment-flags.ts';
 import { readBackup, seekerFor } from '../snapshot/past.ts';
 import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
 import { callOff } from './call-off.ts';
 import { carryOut, confirmLineage, nodeOf } from './carry-out.ts';
-import { newestListed, requestOf, shownPlan, warnOfLaterChanges } from './chosen-moment.ts';
+import {
+  newestListed,
+  pinnedTo,
+  requestOf,
+  shownPlan,
+  warnOfLaterChanges,
+} from './chosen-moment.ts';
 import { reachedByDamaged, shownOfDamaged } from './damaged-data.ts';
 import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
 import { latestLineage } from './latest-lineage.ts';
@@ -56,14 +61,7 @@ export async function run(invocation: Invocation): Promise<number> {
     await preflightRestore({ order, report, source: found.source }, invocation, session);
     if (isOn('dry-run', invocation)) return 0;
     if (needsLineageConfirmation(found) && lineage !== null) {
-      // Pin the command to this snapshot, so that running it later does not pick a newer one.
-      const others = invocation.flags.given.filter(({ option }) => !(option in momentFlags));
-      const flags = { ...invocation.flags, given: others };
-      await confirmLineage(
-        order.successor ?? lineage,
-        { ...invocation, flags, args: [entry.id] },
-        session,
-      );
+      await confirmLineage(order.successor ?? lineage, pinnedTo(entry.id, invocation), session);
     }
     await carryOut({ order, leftBehind }, invocation, session);
     return 0;

@@ -4,20 +4,19 @@ import { removeSnapshot } from '../../backup/catalogue/prune.ts';
 import { removeChain } from '../../backup/chain/chain-folders.ts';
 import { lineageFolder } from '../../backup/chain/stored-chain.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { badConfig } from '../../config/bad-config.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
-import { helpOf, isOn } from '../own-flags.ts';
+import { isOn, usageError } from '../own-flags.ts';
 import { inStore, printWarnings } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   if (invocation.args.includes('latest')) {
-    const problems = [
+    throw usageError(
       'Cannot delete "latest", because it can change at any time. Pass a snapshot ID.',
-    ];
-    throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
+      invocation,
+    );
   }
   return inStore(invocation, async ({ snapshots: { catalogue }, signal }) => {
     const { terminal, args } = invocation;

@@ -4,10 +4,9 @@ import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
 import { keysAt } from '../../backup/snapshots/keys-at.ts';
-import { badConfig } from '../../config/bad-config.ts';
 import { harmless } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, isOn } from '../own-flags.ts';
+import { isOn, usageError } from '../own-flags.ts';
 import { moment } from './moment-flags.ts';
 import { momentGiven } from './moment-of.ts';
 import { type Past, queryFor, withBackupHistory } from './past.ts';
@@ -56,11 +55,10 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-function momentArgument(text: string, { command }: Invocation): Moment {
+function momentArgument(text: string, invocation: Invocation): Moment {
   const given = moment.parse(text);
   if (given !== undefined) return momentGiven(given);
-  const problems = [`${JSON.stringify(text)} must be ${moment.allowed}.`];
-  throw badConfig({ problems, warnings: [] }, helpOf(command));
+  throw usageError(`${JSON.stringify(text)} must be ${moment.allowed}.`, invocation);
 }
 
 async function pointAt(at: Moment, past: Past): Promise<Point> {

@@ -12,14 +12,12 @@ import { type FetchRequest, fetchSnapshot } from '../../backup/snapshots/fetch-s
 import { fetchStored } from '../../backup/snapshots/fetch-stored.ts';
 import { followPlan, nameOfPlan } from '../../backup/snapshots/follow-plan.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { locateEtcd } from '../../etcd/binaries/locate.ts';
-import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import type { Invocation } from '../command.ts';
-import { etcdSearch } from '../etcd/search.ts';
 import { formatSize } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { isOn, ownFlag, usageError } from '../own-flags.ts';
 import { requestOf, warnOfLaterChanges } from '../restore/chosen-moment.ts';
+import { locateEtcdFor } from './locate-etcd.ts';
 import { momentOf } from './moment-of.ts';
 import { lineageHere, readBackup, seekerFor } from './past.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
@@ -115,7 +113,7 @@ async function getPlanned({
   snapshots,
   requestFor,
 }: Getting): Promise<Written> {
-  const { terminal, argument } = invocation;
+  const { argument } = invocation;
   if (argument === undefined && momentOf(invocation) === null) {
     throw usageError('Pass a snapshot ID, "latest", --to-time or --to-revision.', invocation);
   }
@@ -131,11 +129,7 @@ async function getPlanned({
       const { contentBytes: sizeBytes, contentSha256: sha256, hasTrailer } = fetched;
       return { id, sizeBytes, sha256, hasTrailer };
     }
-    const binaries = async () =>
-      locateEtcd({
-        ...(await etcdSearch(invocation, request.signal)),
-        onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
-      });
+    const binaries = () => locateEtcdFor(invocation, request.signal);
     // Build the file in a temporary directory, so that it appears only when it is complete.
     const workDir = await mkdtemp(join(dirname(request.to), '.e2d-moment-')).catch((cause) => {
       throw new E2dError(`Cannot write ${request.to}: ${textOf(cause)}.`, {

@@ -1,8 +1,7 @@
 import type { Moment } from '../../../machines/backup/moment.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { badConfig } from '../../config/bad-config.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, ownFlag } from '../own-flags.ts';
+import { ownFlag, usageError } from '../own-flags.ts';
 import type { GivenTime } from './moment-flags.ts';
 
 /** The nodes' clocks may be ahead of this machine's. */
@@ -30,12 +29,10 @@ export function momentOf(invocation: Invocation): Moment | null {
   const revision = ownFlag('to-revision', invocation) as number | undefined;
   const timeMs = timeOf('to-time', invocation);
   if (revision !== undefined && timeMs !== null) {
-    const problems = ['Pass --to-revision or --to-time, not both.'];
-    throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
+    throw usageError('Pass --to-revision or --to-time, not both.', invocation);
   }
   if (timeMs !== null && timeMs > systemClock.wallTime().getTime() + clockSlackMs) {
-    const problems = [`--to-time ${new Date(timeMs).toISOString()} is in the future.`];
-    throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
+    throw usageError(`--to-time ${new Date(timeMs).toISOString()} is in the future.`, invocation);
   }
   if (revision !== undefined) return { kind: 'revision', revision };
   return timeMs === null ? null : { kind: 'time', timeMs };

@@ -3,19 +3,17 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
+import { isCorruptSnapshot } from '../../backup/restore/offline/tool-failure.ts';
 import { restoreTestEntry } from '../../backup/restore/prove-entry.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { verifyStored } from '../../backup/snapshots/fetch-stored.ts';
 import { reportedRestoreTest } from '../../backup/snapshots/proof-status.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { locateEtcd } from '../../etcd/binaries/locate.ts';
-import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import type { Invocation } from '../command.ts';
-import { etcdSearch } from '../etcd/search.ts';
 import { byteProgress } from '../output/byte-progress.ts';
-import { helpOf, isOn, ownFlag } from '../own-flags.ts';
+import { isOn, ownFlag, usageError } from '../own-flags.ts';
+import { locateEtcdFor } from './locate-etcd.ts';
 import { readBackup, seekerFor } from './past.ts';
 import { inStore, type StoreSession } from './session.ts';
 
@@ -34,17 +32,16 @@ type Check = (entry: SnapshotEntry, onProgress: (storedBytes: number) => void) =
 export async function run(invocation: Invocation): Promise<number> {
   const all = isOn('all', invocation);
   if (all && invocation.argument !== undefined) {
-    const problems = ['Pass a snapshot ID or --all, not both.'];
-    throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
+    throw usageError('Pass a snapshot ID or --all, not both.', invocation);
   }
   return inStore(invocation, async (session) => {
     const backup = await readBackup(session, invocation);
     const { entries, problems } = backup.listing;
     const wanted = all ? entries : await wantedOf(backup, invocation);
-    const work = isOn('restore', invocation) ? withRestoreTests : withComparison;
-    const verdicts = await work(invocation, session, (check) =>
-      checkEach(wanted, check, invocation),
-    );
+    const work: Work = (check) => checkEach(wanted, check, invocation);
+    const verdicts = await (isOn('restore', invocation)
+      ? withRestoreTests(invocation, session, work)
+      : work(comparison(session)));
     if (isOn('json', invocation)) {
       invocation.terminal.out(`${JSON.stringify({ verdicts, problems }, null, 2)}\n`);
     }
@@ -99,12 +96,8 @@ async function checkEach(
 type Work = (check: Check) => Promise<readonly Verdict[]>;
 
 /** Compares each snapshot's size and hash with the values recorded when it was taken. */
-async function withComparison(
-  _invocation: Invocation,
-  { snapshots, signal }: StoreSession,
-  work: Work,
-): Promise<readonly Verdict[]> {
-  return work(async (entry, onProgress) => {
+function comparison({ snapshots, signal }: StoreSession): Check {
+  return async (entry, onProgress) => {
     const { id, kind } = entry;
     try {
       await verifyStored(entry, snapshots, { signal, onProgress });
@@ -114,10 +107,10 @@ async function withComparison(
           : 'Readable, but it has no recorded checksum. Use --restore to test it.';
       return { id, sound: true, sentence, rtoMs: null };
     } catch (problem) {
-      if (!(problem instanceof E2dError) || problem.code !== 'E2D_SNAPSHOT_CORRUPT') throw problem;
+      if (!isCorruptSnapshot(problem)) throw problem;
       return { id, sound: false, sentence: problem.message, rtoMs: null };
     }
-  });
+  };
 }
 
 /** Restore-tests snapshots in a scratch etcd, and records the result in the backup store. */
@@ -126,11 +119,7 @@ async function withRestoreTests(
   { snapshots, signal, environment }: StoreSession,
   work: Work,
 ): Promise<readonly Verdict[]> {
-  const { terminal } = invocation;
-  const binaries = await locateEtcd({
-    ...(await etcdSearch(invocation, signal)),
-    onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
-  });
+  const binaries = await locateEtcdFor(invocation, signal);
   const given = ownFlag('work-dir', invocation) as string | undefined;
   const parent = given === undefined ? tmpdir() : resolve(environment.cwd, given);
   await mkdir(parent, { recursive: true, mode: 0o700 });
