@@ -17,28 +17,23 @@ export function renderBackupMeta({ etcdVersion, takenAtSeconds, clusterSpec }: B
   const message = {
     etcdVersion: etcdVersion || undefined,
     timestamp: takenAtSeconds === 0 ? undefined : String(takenAtSeconds),
-    clusterSpec:
-      clusterSpec === null
-        ? undefined
-        : {
-            memberCount: clusterSpec.memberCount || undefined,
-            etcdVersion: clusterSpec.etcdVersion || undefined,
-          },
+    clusterSpec: clusterSpec === null ? undefined : specMessage(clusterSpec),
   };
   return JSON.stringify(message, null, 2);
 }
 
-const text = z.string().nullish().default('');
+/** Protobuf omits an empty string. */
+export const text = z
+  .string()
+  .nullish()
+  .transform((value) => value ?? '');
 /** Protobuf writes 64-bit integers as strings, and other writers as numbers. */
 const integer = z
   .union([z.int(), z.string().regex(/^-?\d{1,15}$/)])
   .nullish()
   .transform((value) => Number(value ?? 0));
 
-const specSchema = z.preprocess(
-  camelKeys,
-  z.object({ memberCount: integer, etcdVersion: text.transform((value) => value ?? '') }),
-);
+const specSchema = z.preprocess(camelKeys, z.object({ memberCount: integer, etcdVersion: text }));
 
 /** Accepts the output of any etcd-manager version: camel or snake case keys, and missing fields. */
 export const backupMetaSchema = z
@@ -48,7 +43,7 @@ export const backupMetaSchema = z
   )
   .transform(
     ({ etcdVersion, timestamp, clusterSpec }): BackupMeta => ({
-      etcdVersion: etcdVersion ?? '',
+      etcdVersion,
       takenAtSeconds: timestamp,
       clusterSpec: clusterSpec ?? null,
     }),
@@ -63,4 +58,9 @@ export function camelKeys(message: unknown): unknown {
       value,
     ]),
   );
+}
+
+/** Protobuf omits fields that are zero or empty. */
+export function specMessage({ memberCount, etcdVersion }: NonNullable<BackupMeta['clusterSpec']>) {
+  return { memberCount: memberCount || undefined, etcdVersion: etcdVersion || undefined };
 }

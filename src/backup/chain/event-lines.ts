@@ -5,6 +5,7 @@ import type {
   StoredLease,
   StoredRevision,
 } from '../../../machines/backup/chain.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
 
 /**
  * A segment is text with one JSON object per line. It has a header, then each revision followed by
@@ -101,11 +102,7 @@ export function parseHead(line: Uint8Array): SegmentHead | null {
 }
 
 function jsonOf(line: Uint8Array): unknown {
-  try {
-    return JSON.parse(Buffer.from(line).toString('latin1'));
-  } catch {
-    return null;
-  }
+  return jsonOrNull(Buffer.from(line).toString('latin1'));
 }
 
 /** Serializes an event, without a newline. The format must not change: the running hash uses it. */

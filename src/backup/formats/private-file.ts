@@ -3,6 +3,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { syncFolder } from '../../files/sync-folder.ts';
+import type { OpenFile } from '../store/limited-files.ts';
 
 const ownerOnly = 0o600;
 const bufferBytes = 1024 * 1024;
@@ -97,7 +98,7 @@ export class PrivateFile {
   }
 }
 
-async function writeAll(handle: FileHandle, bytes: Uint8Array): Promise<void> {
+export async function writeAll(handle: Pick<OpenFile, 'write'>, bytes: Uint8Array): Promise<void> {
   for (let at = 0; at < bytes.length; ) {
     const { bytesWritten } = await handle.write(bytes, at);
     at += bytesWritten;

@@ -3,6 +3,7 @@ import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';
 import { nameOfPlan } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import { restoreBytes } from './disk-room.ts';
 import { fetchPlan } from './fetch-plan.ts';
 import type { RestoreStaging, StagedContent } from './staging.ts';
 
@@ -21,7 +22,7 @@ export async function fetchInto(
   const name = `${nameOfPlan(plan)}${plan.isPinned ? ' exactly' : ''}`;
   const made = await staging.contentMadeOf(name);
   if (made !== null) return made;
-  await staging.requireRoomFor(plan.entry, { withChanges: plan.legs.length > 0 });
+  await staging.requireRoom(restoreBytes(plan.entry, { withChanges: plan.legs.length > 0 }));
   const workDir = staging.folder;
   const to = join(workDir, 'fetched');
   const binaries = () => staging.binaries(signal);

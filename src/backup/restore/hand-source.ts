@@ -3,17 +3,18 @@ import { stat } from 'node:fs/promises';
 import type { SeenSpan } from '../../../machines/backup/chain.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { PinnedSnapshot } from '../../../machines/facts.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { unpackSnapshot } from '../formats/unpack-snapshot.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';
 import { followPlan, type Query } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { contentBytesOf, replaySpaceBytes } from './disk-room.ts';
+import { restoreBytes } from './disk-room.ts';
 import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
 import type { ClusterPeer } from './living-mates.ts';
 import type { SnapshotStatus } from './offline/snapshot-tool.ts';
+import { unreadableFile } from './offline/tool-failure.ts';
 import type { SnapshotFacts } from './receipt.ts';
 import { refuseNewer } from './refuse-newer.ts';
 
@@ -48,9 +49,13 @@ interface Taken {
 
 /** Returns the disk space that a restore from a source needs. */
 export async function restoreSpaceBytes(source: ManualRestoreSource): Promise<number> {
-  if (source.kind === 'file') return 2 * (await bytesOf(source.path));
-  const bytes = contentBytesOf(source.plan.entry);
-  return source.plan.legs.length === 0 ? 2 * bytes : replaySpaceBytes(bytes);
+  if (source.kind === 'store') {
+    return restoreBytes(source.plan.entry, { withChanges: source.plan.legs.length > 0 });
+  }
+  const { size } = await stat(source.path).catch((cause) => {
+    throw unreadableFile(source.path, textOf(cause), cause);
+  });
+  return 2 * size;
 }
 
 /** Writes the database of a source to a file, and checks it. */
@@ -78,18 +83,6 @@ export async function fetchRestoreSource(
       changesUpTo: fetched.seen,
       warnings,
     };
-  });
-}
-
-async function bytesOf(path: string): Promise<number> {
-  return (await stat(path).catch((cause) => unreadable(path, cause))).size;
-}
-
-function unreadable(path: string, cause: unknown): never {
-  throw new E2dError(`Cannot read the snapshot ${path}: ${textOf(cause)}.`, {
-    code: 'E2D_RESTORE_FAILED',
-    remedy: "Check the path and the file's permissions.",
-    cause,
   });
 }
 

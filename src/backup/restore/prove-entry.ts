@@ -6,7 +6,7 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { proofKey } from '../catalogue/layout.ts';
@@ -21,7 +21,7 @@ import { contentBytesOf, replaySpaceBytes, requireRoom } from './disk-room.ts';
 import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
 import { planToTest } from './plan-to-test.ts';
 import { refuseNewer } from './refuse-newer.ts';
-import { retryOnCorruptDownload } from './steady-fault.ts';
+import { isDamage, retryOnCorruptDownload } from './steady-fault.ts';
 
 export interface ProofParts {
   readonly snapshots: OpenSnapshots;
@@ -135,7 +135,7 @@ async function attempt(
     signal.throwIfAborted();
     if (isEnvironmentError(problem)) throw problem;
     const nothing = { keys: null, revision: null, rtoMs: null };
-    if (problem instanceof E2dError && blamed.has(problem.code)) {
+    if (isDamage(problem)) {
       return { found: { outcome: 'failed', sentence: problem.message, ...nothing }, isFinal: true };
     }
     const sentence = `The restore test stopped with an error: ${textOf(problem).replace(/\.$/, '')}.`;
@@ -187,6 +187,3 @@ async function fetchForRestoreTest(entry: SnapshotEntry, request: ProofFetch): P
     return { ...(await fetchAlone(entry, request)), problem: thrown.message };
   }
 }
-
-/** The errors that mean that the snapshot itself is bad. */
-const blamed = new Set(['E2D_SNAPSHOT_CORRUPT', 'E2D_SNAPSHOT_EMPTY']);

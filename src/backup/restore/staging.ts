@@ -1,7 +1,6 @@
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { revisionJump } from '../../../machines/backup/past.ts';
-import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
 import { initialClusterOf } from '../../../machines/lifecycle/plan.ts';
 import type { Clock } from '../../clock/clock.ts';
@@ -10,7 +9,7 @@ import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { moveAside, movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { syncFolder } from '../../files/sync-folder.ts';
-import { requireRoom, restoreBytes } from './disk-room.ts';
+import { requireRoom } from './disk-room.ts';
 import { type ClusterPeer, membersOf } from './living-mates.ts';
 import { readRestored } from './offline/read-restored.ts';
 import { snapshotTool } from './offline/snapshot-tool.ts';
@@ -105,11 +104,6 @@ export class RestoreStaging {
     return this.#parts.binaries(signal);
   }
 
-  /** Calls `requireRoom` for a snapshot's content plus the database built from it. */
-  async requireRoomFor(entry: SnapshotEntry, { withChanges = false } = {}): Promise<void> {
-    await this.requireRoom(restoreBytes(entry, { withChanges }));
-  }
-
   /** Throws `E2D_DISK_FULL` unless the disk has this many bytes free, plus 10%. */
   async requireRoom(bytes: number): Promise<void> {
     await this.ensureFolder();
@@ -199,10 +193,7 @@ export class RestoreStaging {
   async discard(keep: BootstrapPlan | null): Promise<void> {
     this.#contents.clear();
     if (keep === null) return rm(this.folder, { recursive: true, force: true });
-    const names = await readdir(this.folder).catch(() => [] as string[]);
-    for (const name of names.filter((name) => name !== keep.id)) {
-      await rm(join(this.folder, name), { recursive: true, force: true });
-    }
+    await this.makeRoom([keep]);
   }
 
   /**

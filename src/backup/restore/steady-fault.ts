@@ -32,6 +32,6 @@ export async function retryOnCorruptDownload<T>(
   });
 }
 
-function isDamage(problem: unknown): problem is E2dError {
+export function isDamage(problem: unknown): problem is E2dError {
   return problem instanceof E2dError && damages.has(problem.code);
 }

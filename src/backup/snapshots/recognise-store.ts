@@ -30,11 +30,11 @@ export interface StoreUse {
  * backup store is incomplete.
  */
 export async function rememberNewest(
-  { url, node }: Pick<StoreUse, 'url' | 'node'>,
+  use: Pick<StoreUse, 'url' | 'node'>,
   newest: SeenSnapshot,
 ): Promise<void> {
-  const store = (await readMark(node))?.store ?? null;
-  if (store?.url === url) await writeMark(node, { store: { ...store, newest } });
+  const store = await storeKnown(use);
+  if (store !== null) await writeMark(use.node, { store: { ...store, newest } });
 }
 
 /** Returns this machine's record of the backup store, or null if it has none for this URL. */

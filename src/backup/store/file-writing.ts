@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import { corrupt } from '../formats/format-errors.ts';
+import { writeAll } from '../formats/private-file.ts';
 import { Checksum } from './checksum.ts';
 import { codeOf, syncFolder } from './file-fault.ts';
 import { TEMPORARY } from './file-key.ts';
@@ -115,7 +116,7 @@ export async function writeBody(
       await guard(sync.before(chunk.value.length));
       sizeBytes += chunk.value.length;
       checksum.add(chunk.value);
-      writing = write(file, chunk.value);
+      writing = writeAll(file, chunk.value);
       // Avoids an unhandled rejection. The promise is awaited when the next chunk arrives.
       writing.catch(() => undefined);
     }
@@ -186,19 +187,13 @@ class IncrementalSync {
   }
 }
 
-async function write(file: OpenFile, bytes: Uint8Array): Promise<void> {
-  for (let from = 0; from < bytes.length; ) {
-    from += (await file.write(bytes, from)).bytesWritten;
-  }
-}
-
 /** Writes `text` to the temporary file, and renames it over `to`. */
 export async function replaceBy(
   { file, path }: Temporary,
   text: string,
   to: string,
 ): Promise<void> {
-  await write(file, Buffer.from(text));
+  await writeAll(file, Buffer.from(text));
   await file.sync();
   await file.close();
   await rename(path, to);

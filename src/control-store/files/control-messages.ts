@@ -1,16 +1,12 @@
 import { z } from 'zod';
 import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
-import { camelKeys } from '../../backup/catalogue/backup-meta.ts';
+import { camelKeys, specMessage, text } from '../../backup/catalogue/backup-meta.ts';
 
 /**
  * The formats in `control/` belong to etcd-manager, which rejects unknown fields. e2d rejects them
  * too, because a field from a later version may change the meaning.
  */
 
-const text = z
-  .string()
-  .nullish()
-  .transform((value) => value ?? '');
 const count = z
   .union([z.int().nonnegative(), z.string().regex(/^\d{1,9}$/)])
   .nullish()
@@ -68,9 +64,4 @@ export function renderCommand({
 }: Pick<ControlCommand, 'timestamp' | 'clusterSpec' | 'backup'>): string {
   const restoreBackup = { ...(clusterSpec && { clusterSpec: specMessage(clusterSpec) }), backup };
   return JSON.stringify({ timestamp, restoreBackup }, null, 2);
-}
-
-/** Protobuf omits fields that are zero or empty. */
-function specMessage({ memberCount, etcdVersion }: ClusterSpec) {
-  return { memberCount: memberCount || undefined, etcdVersion: etcdVersion || undefined };
 }

@@ -7,8 +7,8 @@ import { readDatabaseLeases } from '../../../etcd/data-dir/database-leases.ts';
 import { copyKeys } from './copy-keys.ts';
 import { restoreScratch, scratchDatabase, startScratchEtcd } from './scratch-etcd.ts';
 import { makeScratchFolder } from './scratch-folder.ts';
-import { failed } from './scratch-process.ts';
 import { snapshotTool } from './snapshot-tool.ts';
+import { failed } from './tool-failure.ts';
 
 export interface VersionRequest {
   /** The output of `Maintenance.Snapshot`: a database followed by its 32-byte SHA-256. */

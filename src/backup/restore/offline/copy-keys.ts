@@ -5,7 +5,7 @@ import type { CallOptions, LeaseId } from '../../../etcd/client/endpoint.ts';
 import { keepAlive } from '../../../etcd/client/keep-alive.ts';
 import { keyPages } from '../../../etcd/client/key-pages.ts';
 import type { ScratchEtcd } from './scratch-etcd.ts';
-import { failed } from './scratch-process.ts';
+import { failed } from './tool-failure.ts';
 
 /** etcd's limit on operations in one transaction. */
 const mostKeys = 128;

@@ -8,9 +8,10 @@ import { integerFromWire, statusFromWire } from '../../../etcd/client/decode.ts'
 import type { StatusAnswer } from '../../../etcd/client/endpoint.ts';
 import { isEtcdAuthError, toEtcdFault } from '../../../etcd/client/etcd-fault.ts';
 import { readHashKv } from '../../../etcd/client/hash-kv.ts';
-import { failed, type ScratchOptions, ScratchProcess, sockets } from './scratch-process.ts';
+import { type ScratchOptions, ScratchProcess, sockets } from './scratch-process.ts';
 import { ScratchUser } from './scratch-user.ts';
 import { type RestoreRequest, snapshotTool } from './snapshot-tool.ts';
+import { failed } from './tool-failure.ts';
 
 export interface HashKv {
   /** The revision that the hash covers. */

@@ -9,6 +9,7 @@ import {
   isSameProcessAlive,
   type ProcessIdentity,
 } from '../../../etcd/process/proc.ts';
+import { nullIfMissing } from '../../../files/missing.ts';
 
 /**
  * Matches `scratch-<pid>-<start>-<boot id>-<random>`. The name includes the owner, so a scratch
@@ -45,7 +46,7 @@ export async function recordScratchProcess(folder: string, pid: number): Promise
  */
 export async function removeStaleScratch(parentDir: string): Promise<readonly string[]> {
   const removed: string[] = [];
-  for (const name of await namesIn(parentDir)) {
+  for (const name of (await readdir(parentDir).catch(nullIfMissing)) ?? []) {
     const owner = ownerOf(name);
     if (owner === null || (await isSameProcessAlive(owner))) continue;
     const folder = join(parentDir, name);
@@ -86,14 +87,5 @@ async function end(left: ProcessIdentity): Promise<void> {
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }
     await pause(20);
-  }
-}
-
-async function namesIn(directory: string): Promise<readonly string[]> {
-  try {
-    return await readdir(directory);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw error;
   }
 }

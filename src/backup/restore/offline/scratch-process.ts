@@ -9,7 +9,7 @@ import { classifyExit } from '../../../etcd/process/classify-exit.ts';
 import type { RawExit } from '../../../etcd/process/running-etcd.ts';
 import { keepTail } from './run-tool.ts';
 import { recordScratchProcess } from './scratch-folder.ts';
-import { isMachineFailure } from './tool-failure.ts';
+import { failed, isMachineFailure } from './tool-failure.ts';
 
 export interface ScratchOptions {
   readonly binaries: EtcdBinaries;
@@ -194,13 +194,4 @@ function endOf(exit: RawExit, told: Error | string): E2dError {
     return failed(text);
   }
   return new E2dError(text, { code: 'E2D_SNAPSHOT_CORRUPT', remedy: 'Use another snapshot.' });
-}
-
-/** Creates the error for a failure that does not indicate a bad snapshot. */
-export function failed(message: string, cause?: unknown): E2dError {
-  return new E2dError(message, {
-    code: 'E2D_RESTORE_FAILED',
-    remedy: 'Fix the problem on this machine and try again.',
-    cause,
-  });
 }

@@ -8,7 +8,13 @@ import { readBoltFile } from '../../../etcd/data-dir/bolt-file.ts';
 import { etcdEnvironment } from '../../../etcd/flags/etcd-environment.ts';
 import { runTool, type ToolEnd } from './run-tool.ts';
 import { syncTree } from './sync-tree.ts';
-import { corruptSnapshot, toolFailure, toolFailureReason } from './tool-failure.ts';
+import {
+  corruptSnapshot,
+  failed,
+  toolFailure,
+  toolFailureReason,
+  unreadableFile,
+} from './tool-failure.ts';
 
 export interface SnapshotStatus {
   readonly revision: number;
@@ -141,14 +147,6 @@ async function checkHeader(file: string): Promise<void> {
   if (found.kind === 'damaged') throw corruptSnapshot(file, found.problem);
 }
 
-function unreadableFile(file: string, problem: string, cause?: unknown): E2dError {
-  return new E2dError(`Cannot read the snapshot ${file}: ${problem}.`, {
-    code: 'E2D_RESTORE_FAILED',
-    remedy: "Check the path and the file's permissions.",
-    cause,
-  });
-}
-
 function statusOf(program: string, { stdout }: ToolEnd): SnapshotStatus {
   try {
     const told = statusSchema.parse(JSON.parse(stdout));
@@ -213,18 +211,11 @@ function targetExists(folder: string): E2dError {
 }
 
 function restoreFailed(folder: string, cause: unknown): E2dError {
-  return new E2dError(`Cannot restore the snapshot into ${folder}: ${textOf(cause)}.`, {
-    code: 'E2D_RESTORE_FAILED',
-    remedy: 'Fix the problem on this machine and try again.',
-    cause,
-  });
+  return failed(`Cannot restore the snapshot into ${folder}: ${textOf(cause)}.`, cause);
 }
 
 function withoutHelp(program: string, end: ToolEnd): E2dError {
-  return new E2dError(`Cannot read the options of ${program}: ${toolFailureReason(end)}.`, {
-    code: 'E2D_RESTORE_FAILED',
-    remedy: 'Fix the problem on this machine and try again.',
-  });
+  return failed(`Cannot read the options of ${program}: ${toolFailureReason(end)}.`);
 }
 
 function cannotBump({ version }: EtcdBinaries): E2dError {

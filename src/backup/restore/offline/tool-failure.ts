@@ -41,10 +41,7 @@ export function isMachineFailure(end: {
 export function toolFailure(program: string, file: string, end: ToolEnd): E2dError {
   const [tool, said] = [basename(program), toolFailureReason(end)];
   if (isMachineFailure({ signal: end.signal, text: end.stderr })) {
-    return new E2dError(`${tool} failed on ${file}: ${said}.`, {
-      code: 'E2D_RESTORE_FAILED',
-      remedy: 'Fix the problem on this machine and try again.',
-    });
+    return failed(`${tool} failed on ${file}: ${said}.`);
   }
   return corruptSnapshot(file, `${tool} reports: ${said}`);
 }
@@ -63,4 +60,21 @@ export function isCorruptSnapshot(problem: unknown): problem is E2dError {
 function shortened(text: string): string {
   const plain = text.replace(/\.$/, '');
   return plain.length > sentenceLengthMax ? `${plain.slice(0, sentenceLengthMax - 1)}…` : plain;
+}
+
+/** Creates the error for a failure that does not indicate a bad snapshot. */
+export function failed(message: string, cause?: unknown): E2dError {
+  return new E2dError(message, {
+    code: 'E2D_RESTORE_FAILED',
+    remedy: 'Fix the problem on this machine and try again.',
+    cause,
+  });
+}
+
+export function unreadableFile(file: string, problem: string, cause?: unknown): E2dError {
+  return new E2dError(`Cannot read the snapshot ${file}: ${problem}.`, {
+    code: 'E2D_RESTORE_FAILED',
+    remedy: "Check the path and the file's permissions.",
+    cause,
+  });
 }

@@ -2,7 +2,7 @@ import { textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { compareVersions } from '../../../etcd/binaries/etcd-version.ts';
 import { runProgram } from '../../../etcd/binaries/run-program.ts';
-import { failed } from './scratch-process.ts';
+import { failed } from './tool-failure.ts';
 
 /**
  * The minor versions whose WAL format the tests cover. etcd does not change its files within a
