@@ -1,3 +1,4 @@
+import type { ContentSummary } from './content-check.ts';
 import { ContentCheck } from './content-check.ts';
 import { encrypt } from './encryption.ts';
 import { corrupt } from './format-errors.ts';
@@ -14,14 +15,11 @@ export interface PackOptions {
   readonly contentBytes: number;
 }
 
-export interface PackSummary {
-  readonly contentBytes: number;
-  readonly contentSha256: string;
+export interface PackSummary extends ContentSummary {
   readonly storedBytes: number;
   readonly storedSha256: string;
   readonly compression: 'gzip' | 'none';
   readonly encryptionKeyId: string | null;
-  readonly hasTrailer: boolean;
 }
 
 export interface PackedSnapshot {
@@ -58,7 +56,7 @@ export function packSnapshot(
     }
     sealed = found;
   }
-  let sealed: ReturnType<ContentCheck['finish']> | null = null;
+  let sealed: ContentSummary | null = null;
 
   async function* stored(): AsyncGenerator<Uint8Array> {
     const plain = checked();

@@ -26,18 +26,14 @@ import type { RepeatedFailure } from './repeated-failure.ts';
 
 type Choice = ChosenSnapshot['choice'];
 
-export interface ListingParts {
+export interface ListingParts extends Pick<Chosen, 'newestSeen'> {
   readonly backup: BackupReader;
   readonly seeker: Seeker;
-  /** See `refuseUnconfirmed`. */
-  readonly newestSeen: Chosen['newestSeen'];
   /** Builds a plan's database and opens it. `passedOver` holds the warnings of the replay. */
   readonly admit: (plan: RestorePlan) => Promise<ChosenSnapshot>;
 }
 
-export interface ChoosingParts extends ListingParts {
-  /** See `refuseUnconfirmed`. */
-  readonly foundFit: Chosen['foundFit'];
+export interface ChoosingParts extends ListingParts, Pick<Chosen, 'foundFit'> {
   /** The latest revision in this node's data; 0 if there is none, or it cannot be read. */
   readonly ownRevision: number;
   /** Reads the members from the database of a snapshot that has no record. */

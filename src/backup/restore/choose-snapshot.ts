@@ -7,33 +7,25 @@ import { ownDataId } from '../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan, OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
-import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { PassingBytes } from '../formats/passing-bytes.ts';
 import { BackupReader, type Seeker } from '../snapshots/backup-reader.ts';
 import { followPlan } from '../snapshots/follow-plan.ts';
-import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import type { Chosen } from '../snapshots/read-store.ts';
 import { chooseFromListing, findUsableSnapshot, queryForPinned } from './choose-from-listing.ts';
 import { type FetchingParts, fetchInto } from './fetch-into-staging.ts';
+import type { AskingFrom } from './living-mates.ts';
 import { refuseWhileMembersAnswer } from './living-mates.ts';
-import type { RestoreStaging } from './staging.ts';
 import { retryOnCorruptDownload } from './steady-fault.ts';
 
-export interface ChoosingParts {
+export interface ChoosingParts
+  extends FetchingParts,
+    AskingFrom,
+    Pick<Chosen, 'foundFit' | 'newestSeen'> {
   readonly dataDir: string;
-  readonly staging: RestoreStaging;
-  readonly snapshots: OpenSnapshots;
   readonly seeker: Seeker;
-  readonly endpoints: EndpointPool;
-  /** This node's client URL. Other members are assumed to use the same port by default. */
-  readonly clientUrl: string;
-  /** See `refuseUnconfirmed`. */
-  readonly foundFit: Chosen['foundFit'];
-  readonly newestSeen: Chosen['newestSeen'];
-  readonly signal: AbortSignal;
 }
 
 /**

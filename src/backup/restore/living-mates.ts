@@ -156,7 +156,7 @@ export async function refuseWhileMembersAnswer(
   );
 }
 
-interface AskingFrom {
+export interface AskingFrom {
   readonly endpoints: EndpointPool;
   /** This node's client URL. Other members are assumed to use the same port by default. */
   readonly clientUrl: string;

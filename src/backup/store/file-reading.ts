@@ -2,14 +2,11 @@ import { constants } from 'node:fs';
 import { Readable } from 'node:stream';
 import { fileStoreError } from './file-fault.ts';
 import { type OpenFile, open } from './limited-files.ts';
+import type { Bounds } from './object-store.ts';
+import type { StoreFault } from './store-error.ts';
 import { storeError } from './store-error.ts';
 
-export interface Reading {
-  readonly signal: AbortSignal;
-  readonly place: string;
-  /** The action to name in an error, e.g. `read "a"`. */
-  readonly doing: string;
-}
+export type Reading = Bounds & Pick<StoreFault, 'place' | 'doing'>;
 
 const CHUNK_BYTES = 256 * 1024;
 

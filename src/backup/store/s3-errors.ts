@@ -1,4 +1,5 @@
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import type { StoreFault } from './store-error.ts';
 import { type StoreProblem, storeError } from './store-error.ts';
 
 /** The relevant details of an SDK error. All of them are optional in the SDK. */
@@ -77,14 +78,8 @@ export function reasonOf(error: unknown): string {
   return status === null ? reason : `${status} ${reason}`;
 }
 
-export interface S3Act {
-  readonly place: string;
-  /** Completes "cannot ..." in the error message. */
-  readonly doing: string;
-}
-
 /** Converts an SDK error to an `E2dError`. An `E2dError` is returned unchanged. */
-export function s3Error(error: unknown, act: S3Act): E2dError {
+export function s3Error(error: unknown, act: Pick<StoreFault, 'place' | 'doing'>): E2dError {
   if (error instanceof E2dError) return error;
   const failure = failureOf(error);
   const problem = problemOf(failure);

@@ -10,11 +10,7 @@ export interface FileLocation {
   readonly place: string;
 }
 
-export interface S3Location {
-  readonly kind: 's3';
-  readonly bucket: string;
-  /** The prefix of all keys in e2d's layout: '' or 'a/b', without slashes at the ends. */
-  readonly prefix: string;
+export interface S3Location extends CloudLocation<'s3'> {
   /** The key at which the original e2d stores its snapshot for the same URL. */
   readonly singleKey: string;
   /** The endpoint of the service, when the URL names one; implies path style. */
@@ -23,15 +19,13 @@ export interface S3Location {
   readonly regionHint: string | null;
   /** True for DigitalOcean Spaces, which has its own keys. */
   readonly isSpaces: boolean;
-  /** The normalized URL, for display. */
-  readonly place: string;
 }
 
-/** An Azure container or a Google Cloud Storage bucket. */
-export interface CloudLocation<Kind extends 'azblob' | 'gs' = 'azblob' | 'gs'> {
+/** A bucket or an Azure container. */
+export interface CloudLocation<Kind extends 'azblob' | 'gs' | 's3' = 'azblob' | 'gs'> {
   readonly kind: Kind;
   readonly bucket: string;
-  /** The same format as in `S3Location`. */
+  /** The prefix of all keys in e2d's layout: '' or 'a/b', without slashes at the ends. */
   readonly prefix: string;
   /** The normalized URL, for display. */
   readonly place: string;

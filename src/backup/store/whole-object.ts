@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import type { StoreFault } from './store-error.ts';
 import { storeError } from './store-error.ts';
 
 /** The maximum number of times that a download is resumed after a broken connection. */
@@ -14,10 +15,7 @@ export interface Answer {
   readonly sizeBytes: number | null;
 }
 
-export interface Resuming {
-  readonly place: string;
-  /** Completes "cannot ..." in the error message. */
-  readonly doing: string;
+export interface Resuming extends Pick<StoreFault, 'place' | 'doing'> {
   readonly signal: AbortSignal;
   /** Requests the rest of the same version. */
   readonly resume: (offset: number, version: string) => Promise<Readable>;

@@ -15,12 +15,7 @@ import { untilAborted } from '../store/retry.ts';
 import { jsonBody, textBody } from '../store/source.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';
 import { withStallGuard } from './end-hold-up.ts';
-import {
-  counted,
-  type OnProgress,
-  type SnapshotSource,
-  type SourceHash,
-} from './snapshot-source.ts';
+import { counted, type HashKv, type OnProgress, type SnapshotSource } from './snapshot-source.ts';
 
 /** The part of a snapshot's record that comes neither from etcd nor from the data. */
 export type SnapshotDescription = Pick<
@@ -119,7 +114,7 @@ async function hashAt(
   revision: number,
   { source, onProgress, onHashMissed }: SaveSnapshotOptions,
   bounds: Bounds,
-): Promise<SourceHash | null> {
+): Promise<HashKv | null> {
   onProgress?.({ phase: 'hashing', doneBytes: 0, totalBytes: null });
   try {
     return await source.hashKv(revision, bounds);

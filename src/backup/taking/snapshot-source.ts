@@ -6,7 +6,7 @@ export interface SnapshotSource {
   status(bounds: Bounds): Promise<SourceStatus>;
   members(bounds: Bounds): Promise<readonly Member[]>;
   /** etcd's hash of all keys as they were at `revision`. */
-  hashKv(revision: number, bounds: Bounds): Promise<SourceHash>;
+  hashKv(revision: number, bounds: Bounds): Promise<HashKv>;
   /** Streams the member's database. It contains everything that an earlier `status` reported. */
   stream(bounds: Bounds): Promise<SourceStream>;
   /** Checks whether reads from the member time out. Never rejects. */
@@ -18,8 +18,10 @@ export type SourceStatus = Pick<
   'revision' | 'raftTerm' | 'raftAppliedIndex' | 'version'
 >;
 
-export interface SourceHash {
+export interface HashKv {
+  /** The revision that the hash covers. */
   readonly revision: number;
+  /** The revision of the last compaction; -1 when there was none. */
   readonly compactRevision: number;
   readonly hash: number;
 }

@@ -4,7 +4,6 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
-import type { StatusReport } from '../../../machines/status-report.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
 import { askLogPosition, askStatus } from '../client/ask-reports.ts';
@@ -26,22 +25,17 @@ import { reachedByDamaged, shownOfDamaged } from './damaged-data.ts';
 import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
 import { latestLineage } from './latest-lineage.ts';
 import { backupSource, preflightRestore } from './preflight.ts';
+import type { PreviewParts } from './preview.ts';
 import { discardedRangeOf, renderApproval, renderRebuild, renderRollback } from './preview.ts';
 import { type RestoreMode, refused, restoreModeOf } from './refusals.ts';
 
-interface Found {
-  readonly report: StatusReport;
+interface Found extends Omit<PreviewParts, 'nowMs'> {
   readonly mode: RestoreMode;
   /** The snapshot, including the changes to replay. */
   readonly entry: SnapshotEntry;
   readonly source: RestoreSource;
   /** The cluster's latest lineage, or null if that is ambiguous. */
   readonly latest: string | null;
-  readonly position: LogPosition | null;
-  readonly reached: number;
-  readonly isOfPast: boolean;
-  readonly undoesRestore: boolean;
-  readonly changedAtMs?: number;
 }
 
 const previews = { approve: renderApproval, goBack: renderRollback, rebuild: renderRebuild };

@@ -3,7 +3,8 @@ import type { LiveHash } from '../../../../machines/backup/chain.ts';
 import type { RestoreTestRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
-import { type HashKv, restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
+import type { HashKv } from '../../taking/snapshot-source.ts';
+import { restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
 import { makeScratchFolder } from './scratch-folder.ts';
 import { isCorruptSnapshot } from './tool-failure.ts';
 

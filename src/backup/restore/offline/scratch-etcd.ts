@@ -8,18 +8,11 @@ import { integerFromWire, statusFromWire } from '../../../etcd/client/decode.ts'
 import type { StatusAnswer } from '../../../etcd/client/endpoint.ts';
 import { isEtcdAuthError, toEtcdFault } from '../../../etcd/client/etcd-fault.ts';
 import { readHashKv } from '../../../etcd/client/hash-kv.ts';
+import type { HashKv } from '../../taking/snapshot-source.ts';
 import { type ScratchOptions, ScratchProcess, sockets } from './scratch-process.ts';
 import { ScratchUser } from './scratch-user.ts';
 import { type RestoreRequest, snapshotTool } from './snapshot-tool.ts';
 import { failed } from './tool-failure.ts';
-
-export interface HashKv {
-  /** The revision that the hash covers. */
-  readonly revision: number;
-  /** The revision of the last compaction; -1 when there was none. */
-  readonly compactRevision: number;
-  readonly hash: number;
-}
 
 export interface ScratchEtcd {
   readonly pid: number;
@@ -54,7 +47,7 @@ export interface ScratchEtcd {
 }
 
 /** Long enough to load the index of the largest database, on a slow disk. */
-const defaultStartTimeoutMs = 10 * 60_000;
+const startTimeoutMs = 10 * 60_000;
 /** A hash reads the whole database. */
 const readTimeoutMs = 10 * 60_000;
 
@@ -159,7 +152,7 @@ export async function startScratchEtcd(given: StartOptions): Promise<ScratchEtcd
 async function serving(
   connection: Connection,
   running: ScratchProcess,
-  { signal, startTimeoutMs = defaultStartTimeoutMs }: ScratchOptions,
+  { signal }: ScratchOptions,
 ): Promise<StatusAnswer> {
   const begunMs = performance.now();
   for (;;) {
@@ -205,12 +198,9 @@ async function authRevisionOf(
   }
 }
 
-interface Reads {
-  readonly url: string;
+interface Reads extends Pick<ScratchEtcd, 'url' | 'connection' | 'revision'> {
   readonly user: ScratchUser;
-  readonly connection: Connection;
   readonly options: ScratchOptions;
-  readonly revision: number;
 }
 
 function readsOf(running: ScratchProcess, { url, user, connection, options, revision }: Reads) {

@@ -19,7 +19,6 @@ export interface ScratchOptions {
   readonly dataDir: string;
   readonly name: string;
   readonly signal: AbortSignal;
-  readonly startTimeoutMs?: number;
 }
 
 interface ProcessOptions extends ScratchOptions {

@@ -22,11 +22,6 @@ export interface SnapshotStatus {
   readonly keys: number;
   readonly sizeBytes: number;
   readonly hash: number;
-  /**
-   * The storage version, e.g. `3.6.0`. Null unless the snapshot is from etcd 3.6 or later, and the
-   * tool is from etcd 3.6.
-   */
-  readonly storageVersion: string | null;
 }
 
 export interface RestoreRequest {
@@ -79,7 +74,6 @@ const statusSchema = z.object({
   totalKey: z.int().nonnegative(),
   totalSize: z.int().nonnegative(),
   hash: z.int().nonnegative(),
-  version: z.string().optional(),
 });
 
 /** Wraps etcd's own snapshot tool: etcdutl, or etcdctl in versions where it still does this. */
@@ -150,8 +144,8 @@ async function checkHeader(file: string): Promise<void> {
 function statusOf(program: string, { stdout }: ToolEnd): SnapshotStatus {
   try {
     const told = statusSchema.parse(JSON.parse(stdout));
-    const { revision, totalKey: keys, totalSize: sizeBytes, hash, version = '' } = told;
-    return { revision, keys, sizeBytes, hash, storageVersion: version === '' ? null : version };
+    const { revision, totalKey: keys, totalSize: sizeBytes, hash } = told;
+    return { revision, keys, sizeBytes, hash };
   } catch (cause) {
     throw new E2dError(`Cannot parse the snapshot status that ${program} printed.`, {
       code: 'E2D_RESTORE_FAILED',

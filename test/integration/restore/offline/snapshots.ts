@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { copyFile, open, readFile, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { HashKv } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
+import type { HashKv } from '../../../../src/backup/taking/snapshot-source.ts';
 import type { EtcdBinaries } from '../../../../src/etcd/binaries/etcd-binaries.ts';
 import { parseEtcdVersion } from '../../../../src/etcd/binaries/etcd-version.ts';
 import { processesIn, signal } from '../../../../src/playground/processes.ts';
