@@ -84,9 +84,9 @@ export function rivalsWereMissed(context: MemberContext): boolean {
     rivals.some((rival) => isNodeOfMember(rival, member)),
   );
   const missedMs = ({ id }: Member) => (observedAtMs ?? 0) - (silentSinceMs[id] ?? Infinity);
-  const isKnownSnapshotMissing =
+  const isSourceOverdue =
     sources.length === 0 || sources.some((one) => missedMs(one) >= rebuildMs);
-  return rivalsAreAlive(context) && isKnownSnapshotMissing;
+  return rivalsAreAlive(context) && isSourceOverdue;
 }
 
 export function processWasStalled(_: unknown, delayMs: number): boolean {
