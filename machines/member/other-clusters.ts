@@ -84,8 +84,7 @@ export function rivalsWereMissed(context: MemberContext): boolean {
     rivals.some((rival) => isNodeOfMember(rival, member)),
   );
   const missedMs = ({ id }: Member) => (observedAtMs ?? 0) - (silentSinceMs[id] ?? Infinity);
-  const isSourceOverdue =
-    sources.length === 0 || sources.some((one) => missedMs(one) >= rebuildMs);
+  const isSourceOverdue = sources.length === 0 || sources.some((one) => missedMs(one) >= rebuildMs);
   return rivalsAreAlive(context) && isSourceOverdue;
 }
 

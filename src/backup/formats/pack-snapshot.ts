@@ -1,5 +1,4 @@
-import type { ContentSummary } from './content-check.ts';
-import { ContentCheck } from './content-check.ts';
+import { ContentCheck, type ContentSummary } from './content-check.ts';
 import { encrypt } from './encryption.ts';
 import { corrupt } from './format-errors.ts';
 import { gzip, gzipStored } from './gzip.ts';

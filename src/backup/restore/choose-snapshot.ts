@@ -16,8 +16,7 @@ import { followPlan } from '../snapshots/follow-plan.ts';
 import type { Chosen } from '../snapshots/read-store.ts';
 import { chooseFromListing, findUsableSnapshot, queryForPinned } from './choose-from-listing.ts';
 import { type FetchingParts, fetchInto } from './fetch-into-staging.ts';
-import type { AskingFrom } from './living-mates.ts';
-import { refuseWhileMembersAnswer } from './living-mates.ts';
+import { type AskingFrom, refuseWhileMembersAnswer } from './living-mates.ts';
 import { retryOnCorruptDownload } from './steady-fault.ts';
 
 export interface ChoosingParts

@@ -3,8 +3,7 @@ import { Readable } from 'node:stream';
 import { fileStoreError } from './file-fault.ts';
 import { type OpenFile, open } from './limited-files.ts';
 import type { Bounds } from './object-store.ts';
-import type { StoreFault } from './store-error.ts';
-import { storeError } from './store-error.ts';
+import { type StoreFault, storeError } from './store-error.ts';
 
 export type Reading = Bounds & Pick<StoreFault, 'place' | 'doing'>;
 

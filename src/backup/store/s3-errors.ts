@@ -1,6 +1,5 @@
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import type { StoreFault } from './store-error.ts';
-import { type StoreProblem, storeError } from './store-error.ts';
+import { type StoreFault, type StoreProblem, storeError } from './store-error.ts';
 
 /** The relevant details of an SDK error. All of them are optional in the SDK. */
 interface S3Failure {

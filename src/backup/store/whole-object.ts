@@ -1,6 +1,5 @@
 import { Readable } from 'node:stream';
-import type { StoreFault } from './store-error.ts';
-import { storeError } from './store-error.ts';
+import { type StoreFault, storeError } from './store-error.ts';
 
 /** The maximum number of times that a download is resumed after a broken connection. */
 const maxResumes = 8;

@@ -25,8 +25,13 @@ import { reachedByDamaged, shownOfDamaged } from './damaged-data.ts';
 import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
 import { latestLineage } from './latest-lineage.ts';
 import { backupSource, preflightRestore } from './preflight.ts';
-import type { PreviewParts } from './preview.ts';
-import { discardedRangeOf, renderApproval, renderRebuild, renderRollback } from './preview.ts';
+import {
+  discardedRangeOf,
+  type PreviewParts,
+  renderApproval,
+  renderRebuild,
+  renderRollback,
+} from './preview.ts';
 import { type RestoreMode, refused, restoreModeOf } from './refusals.ts';
 
 interface Found extends Omit<PreviewParts, 'nowMs'> {
