@@ -1,15 +1,12 @@
-import type { Timers } from '../clock/clock.ts';
 import { formatAddress, type SocketAddress } from './address.ts';
 import type { AddressResolver } from './address-resolver.ts';
 import { backOffMs } from './back-off.ts';
+import type { Foundation } from './foundation.ts';
 import { isGone, type MemberRecord, sameAddress } from './member-record.ts';
-import type { MemberTable } from './member-table.ts';
 import type { Membership } from './membership.ts';
 import type { PushPullNode } from './messages.ts';
 import { socketAddressOf } from './packet-port.ts';
-import type { Problems } from './problems.ts';
-import { jittered, type Random } from './random.ts';
-import type { GossipSettings } from './settings.ts';
+import { jittered } from './random.ts';
 import type { StateExchange, Told } from './state-exchange.ts';
 
 const JITTER_SHARE = 0.2;
@@ -19,15 +16,10 @@ const JITTER_SHARE = 0.2;
  */
 const ATTEMPTS_BEFORE_WARNING = 7;
 
-export interface BootstrapperDeps {
-  readonly settings: GossipSettings;
-  readonly clock: Timers;
-  readonly random: Random;
-  readonly table: MemberTable;
+export interface BootstrapperDeps extends Foundation {
   readonly membership: Membership;
   readonly resolver: AddressResolver;
   readonly exchange: StateExchange;
-  readonly problems: Problems;
 }
 
 /** One address, which is retried on its own schedule. */

@@ -1,18 +1,7 @@
-import type { Timers } from '../clock/clock.ts';
 import { BroadcastQueue, type PacketSpace } from './broadcast-queue.ts';
+import type { Foundation } from './foundation.ts';
 import type { MemberRecord } from './member-record.ts';
-import type { MemberTable } from './member-table.ts';
-import type { PacketPort } from './packet-port.ts';
-import { type Random, shuffled } from './random.ts';
-import type { GossipSettings } from './settings.ts';
-
-export interface DisseminationDeps {
-  readonly settings: GossipSettings;
-  readonly clock: Timers;
-  readonly random: Random;
-  readonly table: MemberTable;
-  readonly packets: PacketPort;
-}
+import { shuffled } from './random.ts';
 
 /**
  * Spreads updates by piggybacking them on outgoing packets, and in rounds to a few random nodes.
@@ -20,7 +9,7 @@ export interface DisseminationDeps {
  * while there are no updates.
  */
 export class Dissemination {
-  readonly #deps: DisseminationDeps;
+  readonly #deps: Foundation;
   readonly #news: BroadcastQueue;
   readonly #lastToldRound = new Map<string, number>();
   #rounds = 0;
@@ -29,7 +18,7 @@ export class Dissemination {
   #lastRoundMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
-  constructor(deps: DisseminationDeps) {
+  constructor(deps: Foundation) {
     this.#deps = deps;
     // The immediate round is extra. It does not reduce the number or spacing of the regular rounds.
     const { retransmitMult, gossipNodes } = deps.settings;

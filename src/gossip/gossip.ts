@@ -1,14 +1,15 @@
 import { Subject } from 'rxjs';
 import { type SocketAddress, sameBytes } from './address.ts';
-import type { Gossip } from './gossip-api.ts';
+import type { GossipDeps } from './foundation.ts';
 import { checkedMeta, type GossipConfig } from './gossip-config.ts';
 import { GossipError } from './gossip-error.ts';
-import { createParts, type GossipDeps, type NodeParts } from './node-parts.ts';
+import { createParts, type NodeParts } from './node-parts.ts';
 import { socketAddressOf } from './packet-port.ts';
 import type { GossipProblem, GossipProblemCode } from './problems.ts';
 import type { GossipEvent, GossipView } from './view.ts';
 
-export type { Gossip } from './gossip-api.ts';
+/** A node of a gossip pool. Create, subscribe, then `start`; it can be started once. */
+export type Gossip = Pick<GossipNode, keyof GossipNode>;
 
 const STANDING: ReadonlySet<GossipProblemCode> = new Set([
   'wrongKey',
@@ -24,14 +25,16 @@ export function createGossip(config: GossipConfig, deps: GossipDeps = {}): Gossi
 }
 
 /** Implements one node: starts its parts, delegates to them and stops them. */
-class GossipNode implements Gossip {
+class GossipNode {
   readonly #events = new Subject<GossipEvent>();
   readonly #problems = new Subject<GossipProblem>();
   readonly #config: GossipConfig;
   readonly #parts: NodeParts;
   #phase: 'new' | 'running' | 'leaving' | 'stopped' = 'new';
 
+  /** Every membership change, in order, each with the full view. Completes on `stop`. */
   readonly events$ = this.#events.asObservable();
+  /** The problems that an operator should know of, each once. */
   readonly problems$ = this.#problems.asObservable();
 
   constructor(config: GossipConfig, deps: GossipDeps) {
@@ -42,6 +45,7 @@ class GossipNode implements Gossip {
     });
   }
 
+  /** Starts listening and contacts the bootstrap addresses. Resolves to the advertised address. */
   async start(): Promise<SocketAddress> {
     if (this.#phase !== 'new') throw notRunning('a gossip node can be started only once');
     this.#phase = 'running';
@@ -61,6 +65,10 @@ class GossipNode implements Gossip {
     return socketAddressOf(table.self) ?? bound;
   }
 
+  /**
+   * Also looks for the pool at these `host:port` addresses, because bootstrap addresses go stale.
+   * They replace the addresses of the previous call.
+   */
   seek(addresses: readonly string[]): void {
     this.#parts.bootstrapper.seek(addresses);
   }
@@ -69,6 +77,10 @@ class GossipNode implements Gossip {
     return this.#parts.table.view();
   }
 
+  /**
+   * Announces this node's metadata if it changed. Does nothing once the node is leaving or stopped.
+   * @throws GossipError above 512 bytes, or before `start`.
+   */
   setMetadata(meta: Uint8Array): void {
     const { membership, table } = this.#parts;
     if (this.#phase === 'new') throw notRunning('this gossip node has not been started');
@@ -77,22 +89,31 @@ class GossipNode implements Gossip {
     if (!sameBytes(checked, table.self.meta)) membership.announce({ meta: checked });
   }
 
+  /**
+   * Sets the current delay of our event loop. While it is high, this node suspects no other node.
+   */
   setLocalDelay(delayMs: number): void {
     this.#parts.awareness.setLocalDelay(delayMs);
   }
 
+  /** Returns problems of the last few minutes, such as wrong keys and floods, oldest first. */
   standingProblems(): readonly GossipProblem[] {
     return this.#parts.problems.standing(STANDING);
   }
 
+  /** Returns the bootstrap addresses, as they were given, at which no live peer is known. */
   silentAddresses(): readonly string[] {
     return this.#parts.bootstrapper.silent();
   }
 
+  /** Returns true if all bootstrap and `seek` addresses are known to lead only to this node. */
   seeksNobody(): boolean {
     return this.#parts.bootstrapper.seeksNobody();
   }
 
+  /**
+   * Announces that this node leaves. Resolves to true if that finished in time. Call `stop` next.
+   */
   leave(timeoutMs: number): Promise<boolean> {
     if (this.#phase !== 'running') return Promise.resolve(false);
     this.#phase = 'leaving';
@@ -112,6 +133,7 @@ class GossipNode implements Gossip {
     });
   }
 
+  /** Stops immediately without an announcement, which looks like a crash to the other nodes. */
   async stop(): Promise<void> {
     if (this.#phase === 'stopped') return;
     this.#phase = 'stopped';

@@ -1,19 +1,14 @@
 import type { SocketAddress } from './address.ts';
-import type { AwaitedAnswers } from './awaited-answers.ts';
+import type { Foundation } from './foundation.ts';
 import type { Membership } from './membership.ts';
 import type { PacketMessage, StreamMessage } from './messages.ts';
-import type { PacketPort } from './packet-port.ts';
 import type { Responder } from './responder.ts';
 import type { StateExchange } from './state-exchange.ts';
 
-export interface InboxDeps {
-  readonly packets: PacketPort;
-  readonly answers: AwaitedAnswers;
+export interface InboxDeps extends Foundation {
   readonly responder: Responder;
   readonly membership: Membership;
   readonly exchange: StateExchange;
-  /** Returns our own port. Port 0 in a message stands for it. */
-  readonly ownPort: () => number;
 }
 
 /** Passes each received message to the part that handles it. */
@@ -76,7 +71,8 @@ export class Inbox {
     }
   }
 
+  /** Port 0 in a message stands for our own port. */
   #withPort<T extends { readonly port: number }>(message: T): T {
-    return message.port === 0 ? { ...message, port: this.#deps.ownPort() } : message;
+    return message.port === 0 ? { ...message, port: this.#deps.table.self.port } : message;
   }
 }

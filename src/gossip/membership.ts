@@ -1,6 +1,5 @@
-import type { Timers } from '../clock/clock.ts';
 import { bytesToIp, formatAddress } from './address.ts';
-import type { Awareness } from './awareness.ts';
+import type { Foundation } from './foundation.ts';
 import {
   evaluateAlive,
   evaluateDead,
@@ -9,25 +8,17 @@ import {
   type MemberRecord,
   sameAddress,
 } from './member-record.ts';
-import type { MemberTable } from './member-table.ts';
 import type { Alive, Dead, PacketMessage, PushPullNode, Suspect } from './messages.ts';
 import { Newcomers, type ProbeDirectly } from './newcomers.ts';
-import type { Problems } from './problems.ts';
 import {
   evaluateAliveAboutSelf,
   mustRefuteAccusation,
   refutingIncarnation,
 } from './self-record.ts';
-import type { GossipSettings } from './settings.ts';
 import { Suspicions } from './suspicions.ts';
 import { hasSaneVersions, versionConflict } from './versions.ts';
 
-export interface MembershipDeps {
-  readonly settings: GossipSettings;
-  readonly clock: Timers;
-  readonly awareness: Awareness;
-  readonly problems: Problems;
-  readonly table: MemberTable;
+export interface MembershipDeps extends Foundation {
   readonly askInPerson: ProbeDirectly;
   /** Spreads an update to the pool. It replaces older updates about the same node. */
   readonly spread: (about: string, news: PacketMessage, onSpread?: () => void) => void;

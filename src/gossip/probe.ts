@@ -1,29 +1,15 @@
-import type { Timers } from '../clock/clock.ts';
 import { formatAddress, type SocketAddress } from './address.ts';
-import type { AwaitedAnswers } from './awaited-answers.ts';
-import type { Awareness } from './awareness.ts';
+import type { Foundation } from './foundation.ts';
 import type { MemberRecord } from './member-record.ts';
-import type { MemberTable } from './member-table.ts';
 import type { Membership } from './membership.ts';
 import type { IndirectPing, Ping } from './messages.ts';
-import { type PacketPort, socketAddressOf } from './packet-port.ts';
-import type { Problems } from './problems.ts';
-import type { Random } from './random.ts';
-import type { GossipSettings } from './settings.ts';
+import { socketAddressOf } from './packet-port.ts';
 import type { StreamClient } from './stream-client.ts';
 import { NACK_SINCE, protocolMax, TCP_PING_SINCE } from './versions.ts';
 
-export interface ProbeDeps {
-  readonly settings: GossipSettings;
-  readonly clock: Timers;
-  readonly random: Random;
-  readonly awareness: Awareness;
-  readonly problems: Problems;
-  readonly table: MemberTable;
+export interface ProbeDeps extends Foundation {
   readonly membership: Membership;
-  readonly packets: PacketPort;
   readonly streams: StreamClient;
-  readonly answers: AwaitedAnswers;
 }
 
 export interface ProbeVerdict {

@@ -1,11 +1,7 @@
-import type { Timers } from '../clock/clock.ts';
 import { bytesToIp, formatAddress, type SocketAddress } from './address.ts';
-import type { AwaitedAnswers } from './awaited-answers.ts';
-import type { MemberTable } from './member-table.ts';
+import type { Foundation } from './foundation.ts';
 import type { Ack, IndirectPing, MessageSource, Ping } from './messages.ts';
-import { type PacketPort, socketAddressOf } from './packet-port.ts';
-import type { Problems } from './problems.ts';
-import type { GossipSettings } from './settings.ts';
+import { socketAddressOf } from './packet-port.ts';
 
 /**
  * The fraction of our timeout after which we send a nack. It must reach the prober before the
@@ -15,21 +11,12 @@ const NACK_SHARE = 0.8;
 /** The most pings relayed at once. This limits the traffic that an outsider can make us send. */
 const MAX_RELAYS = 256;
 
-export interface ResponderDeps {
-  readonly settings: GossipSettings;
-  readonly clock: Timers;
-  readonly problems: Problems;
-  readonly table: MemberTable;
-  readonly packets: PacketPort;
-  readonly answers: AwaitedAnswers;
-}
-
 /** Answers pings to this node, and pings other nodes when a prober asks for it. */
 export class Responder {
-  readonly #deps: ResponderDeps;
+  readonly #deps: Foundation;
   readonly #relays = new Map<number, unknown>();
 
-  constructor(deps: ResponderDeps) {
+  constructor(deps: Foundation) {
     this.#deps = deps;
   }
 

@@ -1,21 +1,12 @@
-import type { Timers } from '../clock/clock.ts';
 import { formatAddress, type SocketAddress } from './address.ts';
-import type { MemberTable } from './member-table.ts';
+import type { Foundation } from './foundation.ts';
 import type { Membership } from './membership.ts';
 import type { PushPull, PushPullNode } from './messages.ts';
 import { socketAddressOf } from './packet-port.ts';
-import type { Problems } from './problems.ts';
-import type { Random } from './random.ts';
-import type { GossipSettings } from './settings.ts';
 import { pushPullDelayMs } from './spreading.ts';
 import type { StreamClient } from './stream-client.ts';
 
-export interface StateExchangeDeps {
-  readonly settings: GossipSettings;
-  readonly clock: Timers;
-  readonly random: Random;
-  readonly problems: Problems;
-  readonly table: MemberTable;
+export interface StateExchangeDeps extends Foundation {
   readonly membership: Membership;
   readonly streams: StreamClient;
 }

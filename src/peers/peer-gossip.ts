@@ -8,7 +8,7 @@ import {
   type DiscoveryWatch,
   followDiscovery,
 } from '../discovery/follow-discovery.ts';
-import type { Gossip } from '../gossip/gossip-api.ts';
+import type { Gossip } from '../gossip/gossip.ts';
 import type { GossipConfig } from '../gossip/gossip-config.ts';
 import type { GossipView, Member } from '../gossip/view.ts';
 import type { Log } from '../log/create-log.ts';

@@ -92,7 +92,7 @@ export class PushPullReader {
   #readNode(input: Uint8Array): void {
     const reader = new MsgpackReader(input, this.#offset);
     try {
-      this.#nodes.push(nodeOf(readStruct(reader, NODE)));
+      this.#nodes.push(readNode(reader));
       this.#offset = reader.offset;
     } catch (error) {
       if (error instanceof WireError && error.neededBytes !== undefined) throw error;
@@ -112,15 +112,8 @@ export class PushPullReader {
   }
 }
 
-function nodeOf(fields: {
-  readonly Name: string;
-  readonly Addr: Uint8Array | null;
-  readonly Port: number;
-  readonly Meta: Uint8Array | null;
-  readonly Incarnation: number;
-  readonly State: number;
-  readonly Vsn: Uint8Array | null;
-}): PushPullNode {
+function readNode(reader: MsgpackReader): PushPullNode {
+  const fields = readStruct(reader, NODE);
   const { Name: name, Port: port, Meta: meta, Incarnation: incarnation } = fields;
   const state = STATES[fields.State];
   if (state === undefined) throw new WireError('malformed', 'a node in an unknown state');
