@@ -1,6 +1,12 @@
 import type { MemberList } from '../../../machines/facts.ts';
 import { anySignal } from '../../clock/deadline.ts';
-import { Connection, type ConnectionOptions, currentEndpointTls, placeOf } from './connection.ts';
+import {
+  Connection,
+  type ConnectionOptions,
+  currentEndpointTls,
+  placeOf,
+  type Rpc,
+} from './connection.ts';
 import {
   idFromWire,
   idToWire,
@@ -13,14 +19,15 @@ import { EtcdFault, unlessRefused } from './etcd-fault.ts';
 import { readHashKv } from './hash-kv.ts';
 import { keepAlive } from './keep-alive.ts';
 import { readRaftProgress } from './raft-progress.ts';
-import { readMetrics } from './read-metrics.ts';
+import { parseMetrics } from './read-metrics.ts';
+import { readText } from './read-text.ts';
 import { openSnapshot } from './snapshot-stream.ts';
 import { foundFromWire, transactionToWire } from './transaction.ts';
 import {
   maintenanceCallsOf,
-  readDatabaseSize,
-  readHasReceivedSnapshot,
-  readTransfers,
+  parseDatabaseSize,
+  parseHasReceivedSnapshot,
+  parseTransfers,
   readVersions,
   rolesOf,
 } from './upkeep.ts';
@@ -46,6 +53,9 @@ export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): 
     const tls = currentEndpointTls(options);
     return tls && place.servername ? { ...tls, servername: place.servername } : tls;
   };
+  // etcd serves its metrics without quorum, and without credentials when authentication is on.
+  const metricsText = (bounds: CallOptions = {}) =>
+    readText(`${place.url}/metrics`, shown(), bounds);
   const closing = new AbortController();
   const endedBy = (signal?: AbortSignal) => anySignal([closing.signal, signal]);
   return {
@@ -56,10 +66,10 @@ export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): 
     ...leasesOf(connection),
     ...maintenanceCallsOf(connection),
     ...rolesOf(connection),
-    room: (bounds) => readDatabaseSize(place.url, shown(), bounds),
-    metrics: (bounds) => readMetrics(place.url, shown(), bounds),
-    transfers: (bounds) => readTransfers(place.url, shown(), bounds),
-    wasSentDatabase: (bounds) => readHasReceivedSnapshot(place.url, shown(), bounds),
+    room: (bounds) => metricsText(bounds).then(parseDatabaseSize),
+    metrics: (bounds) => metricsText(bounds).then(parseMetrics),
+    transfers: (bounds) => metricsText(bounds).then(parseTransfers),
+    wasSentDatabase: (bounds) => metricsText(bounds).then(parseHasReceivedSnapshot),
     versions: (bounds) => readVersions(place.url, shown(), bounds),
     raftProgress: (bounds) => readRaftProgress(place.url, shown(), bounds),
     hashKv: (revision, { signal, ...bounds } = {}) =>
@@ -85,11 +95,13 @@ function membersOf(connection: Connection) {
     memberListFromWire(
       await connection.local(({ cluster }, bounds) => cluster.memberList({}, bounds), options),
     );
+  const change = <T>(rpc: Rpc<T>, options?: CallOptions) =>
+    connection.quorum(rpc, { timeoutMs: changeTimeoutMs, ...options });
   const add = async (peerUrls: readonly string[], isLearner: boolean, options?: CallOptions) => {
     const request = { peerURLs: [...peerUrls], isLearner };
-    const answer = await connection.quorum(
+    const answer = await change(
       ({ cluster }, bounds) => cluster.memberAdd(request, bounds),
-      { timeoutMs: changeTimeoutMs, ...options },
+      options,
     );
     const memberId = idFromWire(answer.member.ID);
     return { ...memberListFromWire(answer), memberId } satisfies AddedMember;
@@ -105,27 +117,24 @@ function membersOf(connection: Connection) {
     addLearner: (peerUrls, options) => add(peerUrls, true, options),
     addMember: (peerUrls, options) => add(peerUrls, false, options),
     async promote(id, options) {
-      return memberListFromWire(
-        await connection.quorum(
-          ({ cluster }, bounds) => cluster.memberPromote({ ID: idToWire(id) }, bounds),
-          { timeoutMs: changeTimeoutMs, ...options },
-        ),
+      const request = { ID: idToWire(id) };
+      const answer = await change(
+        ({ cluster }, bounds) => cluster.memberPromote(request, bounds),
+        options,
       );
+      return memberListFromWire(answer);
     },
     async remove(id, options) {
-      return memberListFromWire(
-        await connection.quorum(
-          ({ cluster }, bounds) => cluster.memberRemove({ ID: idToWire(id) }, bounds),
-          { timeoutMs: changeTimeoutMs, ...options },
-        ),
+      const request = { ID: idToWire(id) };
+      const answer = await change(
+        ({ cluster }, bounds) => cluster.memberRemove(request, bounds),
+        options,
       );
+      return memberListFromWire(answer);
     },
     async setPeerUrls(id, peerUrls, options) {
       const request = { ID: idToWire(id), peerURLs: [...peerUrls] };
-      await connection.quorum(({ cluster }, bounds) => cluster.memberUpdate(request, bounds), {
-        timeoutMs: changeTimeoutMs,
-        ...options,
-      });
+      await change(({ cluster }, bounds) => cluster.memberUpdate(request, bounds), options);
     },
     async moveLeader(toId, options) {
       const request = { targetID: idToWire(toId) };
@@ -205,6 +214,11 @@ function keysOf(connection: Connection) {
 }
 
 function leasesOf(connection: Connection) {
+  const readLease = (ID: string, options?: CallOptions) =>
+    connection.quorum(
+      ({ leaseClient }, call) => leaseClient.leaseTimeToLive({ ID }, call),
+      options,
+    );
   return {
     async grantLease(ttlSeconds, options) {
       const answer = await connection.quorum(
@@ -221,17 +235,11 @@ function leasesOf(connection: Connection) {
       if (seconds <= 0) throw new EtcdFault('not-found', `Lease ${id} has expired or was revoked.`);
     },
     async timeToLive(id, options) {
-      const { TTL: seconds } = await connection.quorum(
-        ({ leaseClient }, bounds) => leaseClient.leaseTimeToLive({ ID: id }, bounds),
-        options,
-      );
+      const { TTL: seconds } = await readLease(id, options);
       return Number(seconds) < 0 ? null : Number(seconds);
     },
     async grantedTime(id, options) {
-      const { TTL: seconds, grantedTTL } = await connection.quorum(
-        ({ leaseClient }, bounds) => leaseClient.leaseTimeToLive({ ID: id }, bounds),
-        options,
-      );
+      const { TTL: seconds, grantedTTL } = await readLease(id, options);
       return Number(seconds) < 0 ? null : Number(grantedTTL);
     },
     async revokeLease(id, options) {

@@ -2,6 +2,7 @@ import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
 import type { EndpointPool } from './endpoint-pool.ts';
 import { EtcdFault } from './etcd-fault.ts';
+import { endpointMethods } from './reading-endpoint.ts';
 
 export interface OwnEtcd {
   readonly clientUrl: string;
@@ -51,55 +52,20 @@ function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
     });
     return checking;
   };
-  const after =
-    <Given extends readonly unknown[], Answer>(
-      ask: (endpoint: EtcdEndpoint, ...given: Given) => Promise<Answer>,
-    ) =>
-    async (...given: Given): Promise<Answer> => {
+  const checked = endpointMethods.map((name) => [
+    name,
+    async (...given: readonly unknown[]) => {
       await check();
-      return ask(open(), ...given);
-    };
+      const endpoint = open();
+      return Reflect.apply(endpoint[name], endpoint, given);
+    },
+  ]);
   return {
+    ...(Object.fromEntries(checked) as Pick<EtcdEndpoint, (typeof endpointMethods)[number]>),
     url: own.clientUrl,
     status,
-    memberList: after((etcd, options) => etcd.memberList(options)),
-    raftProgress: after((etcd, options) => etcd.raftProgress(options)),
-    linearizableRead: after((etcd, options) => etcd.linearizableRead(options)),
-    serializableRead: after((etcd, options) => etcd.serializableRead(options)),
-    addLearner: after((etcd, urls, options) => etcd.addLearner(urls, options)),
-    addMember: after((etcd, urls, options) => etcd.addMember(urls, options)),
-    promote: after((etcd, id, options) => etcd.promote(id, options)),
-    remove: after((etcd, id, options) => etcd.remove(id, options)),
-    setPeerUrls: after((etcd, id, urls, options) => etcd.setPeerUrls(id, urls, options)),
-    moveLeader: after((etcd, id, options) => etcd.moveLeader(id, options)),
-    get: after((etcd, key, options) => etcd.get(key, options)),
-    keySizes: after((etcd, page, options) => etcd.keySizes(page, options)),
-    countKeys: after((etcd, range, options) => etcd.countKeys(range, options)),
-    put: after((etcd, key, value, options) => etcd.put(key, value, options)),
-    transact: after((etcd, transaction, options) => etcd.transact(transaction, options)),
-    grantLease: after((etcd, seconds, options) => etcd.grantLease(seconds, options)),
-    renewLease: after((etcd, id, options) => etcd.renewLease(id, options)),
-    timeToLive: after((etcd, id, options) => etcd.timeToLive(id, options)),
-    grantedTime: after((etcd, id, options) => etcd.grantedTime(id, options)),
-    revokeLease: after((etcd, id, options) => etcd.revokeLease(id, options)),
-    room: after((etcd, options) => etcd.room(options)),
     // The check would time out on a slow disk, and the metrics name their member anyway.
     metrics: (options) => open().metrics(options),
-    wasSentDatabase: after((etcd, options) => etcd.wasSentDatabase(options)),
-    transfers: after((etcd, options) => etcd.transfers(options)),
-    compact: after((etcd, revision, options) => etcd.compact(revision, options)),
-    defragment: after((etcd, options) => etcd.defragment(options)),
-    disarm: after((etcd, alarm, options) => etcd.disarm(alarm, options)),
-    raise: after((etcd, alarm, options) => etcd.raise(alarm, options)),
-    versions: after((etcd, options) => etcd.versions(options)),
-    downgrade: after((etcd, request, options) => etcd.downgrade(request, options)),
-    roles: after((etcd, options) => etcd.roles(options)),
-    addRole: after((etcd, name, options) => etcd.addRole(name, options)),
-    deleteRole: after((etcd, name, options) => etcd.deleteRole(name, options)),
-    usersMark: after((etcd, options) => etcd.usersMark(options)),
-    hashKv: after((etcd, revision, options) => etcd.hashKv(revision, options)),
-    snapshot: after((etcd, options) => etcd.snapshot(options)),
-    watch: after((etcd, options) => etcd.watch(options)),
     close: () => open().close(),
   };
 }

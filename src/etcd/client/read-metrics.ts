@@ -1,16 +1,5 @@
-import type { EndpointTls } from './connection.ts';
-import type { CallOptions, EtcdMetrics, Histogram } from './endpoint.ts';
+import type { EtcdMetrics, Histogram } from './endpoint.ts';
 import { EtcdFault } from './etcd-fault.ts';
-import { readText } from './read-text.ts';
-
-/** etcd serves its metrics without quorum, and without credentials when authentication is on. */
-export async function readMetrics(
-  url: string,
-  tls: EndpointTls | undefined,
-  options: CallOptions = {},
-): Promise<EtcdMetrics> {
-  return parseMetrics(await readText(`${url}/metrics`, tls, options));
-}
 
 export function parseMetrics(text: string): EtcdMetrics {
   const [, memberId] = /^etcd_server_id\{server_id="([0-9a-f]+)"\}/m.exec(text) ?? [];

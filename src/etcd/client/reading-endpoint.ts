@@ -47,6 +47,12 @@ const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
   deleteRole: false,
 };
 
+/** The names of all methods of an endpoint, except `close`. */
+export const endpointMethods = [
+  ...(Object.keys(isReadOnlyMethod) as Method[]),
+  'transact',
+] as const;
+
 /**
  * Creates a pool of read-only endpoints. `onRefused` is called for every attempted write, even if
  * the caller ignores the error.

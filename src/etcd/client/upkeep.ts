@@ -81,22 +81,12 @@ const transferMetrics = [
 ] as const;
 
 /** Counts the snapshots that a member is sending or receiving, from its metrics. */
-export async function readTransfers(
-  url: string,
-  tls: EndpointTls | undefined,
-  options: CallOptions = {},
-): Promise<number> {
-  const text = await readText(`${url}/metrics`, tls, options);
+export function parseTransfers(text: string): number {
   return transferMetrics.reduce((sum, one) => sum + one.sign * sumOf(text, one), 0);
 }
 
 /** Returns true if a member's metrics show a snapshot from the leader since it started. */
-export async function readHasReceivedSnapshot(
-  url: string,
-  tls: EndpointTls | undefined,
-  options: CallOptions = {},
-): Promise<boolean> {
-  const text = await readText(`${url}/metrics`, tls, options);
+export function parseHasReceivedSnapshot(text: string): boolean {
   const names = ['success', 'inflights_total'].map((end) => `etcd_network_snapshot_receive_${end}`);
   return names.some((name) => sumOf(text, { name, label: '' }) > 0);
 }
@@ -115,12 +105,7 @@ function sumOf(
 /**
  * Reads a member's database size and quota from its metrics. No RPC reports the quota before 3.6.
  */
-export async function readDatabaseSize(
-  url: string,
-  tls: EndpointTls | undefined,
-  options: CallOptions = {},
-): Promise<QuotaUsageReport> {
-  const text = await readText(`${url}/metrics`, tls, options);
+export function parseDatabaseSize(text: string): QuotaUsageReport {
   const read = (name: string) => sampleOf(text, name);
   return {
     sizeBytes: read('etcd_mvcc_db_total_size_in_bytes'),
