@@ -46,7 +46,7 @@ export function versionOfData(
   { ran, inData }: { readonly ran: string | null; readonly inData: string | null },
 ): string | null {
   if (ran === null || inData === null) return ran ?? inData;
-  const mayGoBack = stepBetween(inData, own) >= 0 && compare(own, '3.5.0') >= 0;
+  const mayGoBack = stepBetween(inData, own) >= 0 && compareVersions(own, '3.5.0') >= 0;
   return stepBetween(ran, own) < 0 && mayGoBack ? inData : ran;
 }
 
@@ -101,7 +101,7 @@ export function hazardWithMembers(own: string, members: readonly string[]): Vers
  */
 export function clusterVersionOf(members: readonly string[], reported = '3.0'): string {
   if (minorOf(reported) !== '3.0') return reported;
-  return [...members].sort(compare)[0] ?? reported;
+  return [...members].sort(compareVersions)[0] ?? reported;
 }
 
 /** Returns `3.6` for `3.6.14`. */
@@ -130,7 +130,7 @@ export function hazardBetween(from: string, to: string): Hazard | null {
 }
 
 export function isIn(version: string, { since, before }: VersionRange): boolean {
-  return compare(version, since) >= 0 && compare(version, before) < 0;
+  return compareVersions(version, since) >= 0 && compareVersions(version, before) < 0;
 }
 
 /**
@@ -138,7 +138,7 @@ export function isIn(version: string, { since, before }: VersionRange): boolean 
  * one minor version apart: https://etcd.io/docs/latest/downgrades/downgrading-etcd/
  */
 export function hasDowngrade(from: string, to: string): boolean {
-  return stepBetween(from, to) === -1 && compare(from, '3.6.0') >= 0;
+  return stepBetween(from, to) === -1 && compareVersions(from, '3.6.0') >= 0;
 }
 
 /** Returns the distance in minor versions. A major version counts as more than any allowed step. */
@@ -147,12 +147,13 @@ export function stepBetween(from: string, to: string): number {
   return fromMajor === toMajor ? toMinor - fromMinor : 100 * (toMajor - fromMajor);
 }
 
-function compare(a: string, b: string): number {
+/** Negative when `a` is older than `b`. */
+export function compareVersions(a: string, b: string): number {
   const [left, right] = [numbersOf(a), numbersOf(b)];
   return left[0] - right[0] || left[1] - right[1] || left[2] - right[2];
 }
 
-function numbersOf(version: string): readonly [number, number, number] {
+export function numbersOf(version: string): readonly [number, number, number] {
   const [major = 0, minor = 0, patch = 0] = version.split(/[.+-]/).map(Number);
   return [major, minor, patch];
 }

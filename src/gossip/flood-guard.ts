@@ -42,7 +42,7 @@ export class FloodGuard {
 
   /** Gives a source its own budget, after it sent a readable packet or was named as a member. */
   know(source: SocketAddress): void {
-    const key = keyOf(source);
+    const key = formatAddress(source);
     if (this.#known.get(key) !== undefined) return;
     this.#known.set(key, new Allowance(this.#deps.clock, UNREADABLE));
   }
@@ -52,7 +52,7 @@ export class FloodGuard {
   }
 
   #allowanceOf(from: SocketAddress): Allowance {
-    return this.#known.get(keyOf(from)) ?? this.#strangers;
+    return this.#known.get(formatAddress(from)) ?? this.#strangers;
   }
 
   #tell(): void {
@@ -66,8 +66,4 @@ export class FloodGuard {
       'too many unreadable gossip packets are arriving; the excess is dropped',
     );
   }
-}
-
-function keyOf(source: SocketAddress): string {
-  return formatAddress(source);
 }

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { E2dError } from '../errors/e2d-error.ts';
 import { maxCertificatesPerFile } from './pem.ts';
+import { usageOids } from './profiles.ts';
 
 /** The parsed, unverified content of a certificate. */
 export interface Certificate {
@@ -48,11 +49,7 @@ export interface KeyFacts {
   readonly curve: string | null;
 }
 
-const usageIds = {
-  server: '1.3.6.1.5.5.7.3.1',
-  client: '1.3.6.1.5.5.7.3.2',
-  any: '2.5.29.37.0',
-};
+const anyUsageOid = '2.5.29.37.0';
 
 const certificateBlock = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
@@ -89,7 +86,7 @@ function factsOf(x509: X509Certificate): Certificate {
   const subject: Readonly<Record<string, unknown>> = { ...x509.toLegacyObject().subject };
   const extended = x509.keyUsage as readonly string[] | undefined;
   const isGoodFor = (id: string) =>
-    extended === undefined || extended.includes(id) || extended.includes(usageIds.any);
+    extended === undefined || extended.includes(id) || extended.includes(anyUsageOid);
   const details = x509.publicKey.asymmetricKeyDetails;
   return {
     commonName: textsOf(subject['CN'])[0] ?? null,
@@ -100,8 +97,8 @@ function factsOf(x509: X509Certificate): Certificate {
     names: readNames(x509.subjectAltName ?? ''),
     usages: {
       ca: x509.ca,
-      server: isGoodFor(usageIds.server),
-      client: isGoodFor(usageIds.client),
+      server: isGoodFor(usageOids.serverAuth),
+      client: isGoodFor(usageOids.clientAuth),
     },
     notBefore: dateOf(x509.validFrom),
     notAfter: dateOf(x509.validTo),

@@ -5,7 +5,12 @@ import type { Refusal } from '../../machines/rules.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { EtcdFault, faultOf } from '../etcd/client/etcd-fault.ts';
 import { observe } from '../etcd/membership/change-membership.ts';
-import { attemptLock, type MembershipDeps, stepTimeoutMs } from '../etcd/membership/locked-work.ts';
+import {
+  attemptLock,
+  boundsOf,
+  type MembershipDeps,
+  stepTimeoutMs,
+} from '../etcd/membership/locked-work.ts';
 import { type MembershipLock, releaseLock } from '../etcd/membership/membership-lock.ts';
 
 /**
@@ -35,8 +40,7 @@ export interface TurnDeps extends MembershipDeps {
  */
 export async function takeTurn(deps: TurnDeps): Promise<TurnOutcome> {
   const untilMs = deps.clock.nowMs() + beginWithinMs;
-  const signal = deps.signal ?? new AbortController().signal;
-  const bounds = { signal, timeoutMs: stepTimeoutMs };
+  const bounds = boundsOf(deps);
   try {
     const lasting = { ...bounds, ttlSeconds: restartLockTtlSeconds };
     const attempt = await attemptLock('restart', deps, lasting);

@@ -1,3 +1,4 @@
+import { compareVersions, numbersOf } from '../../../machines/versions/fit.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 /** `3.6.14`: three numbers without a leading `v`. */
@@ -62,14 +63,4 @@ export function byPreference(a: EtcdVersion, b: EtcdVersion): number {
   return supported(b) - supported(a) || compareVersions(b, a);
 }
 
-/** Negative when `a` is older than `b`. */
-export function compareVersions(a: EtcdVersion, b: EtcdVersion): number {
-  const [majorA, minorA, patchA] = numbersOf(a);
-  const [majorB, minorB, patchB] = numbersOf(b);
-  return majorA - majorB || minorA - minorB || patchA - patchB;
-}
-
-function numbersOf(version: EtcdVersion): [number, number, number] {
-  const [major = 0, minor = 0, patch = 0] = version.split('.').map(Number);
-  return [major, minor, patch];
-}
+export { compareVersions };

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
-import { chmod, copyFile, mkdir, open, rename, rm, stat } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { syncFolder } from '../../files/sync-folder.ts';
+import { syncFile, syncFolder } from '../../files/sync-folder.ts';
 import { freeBytesIn } from '../../preflight/free-space.ts';
 import { ensureDataDir } from '../data-dir/ensure-data-dir.ts';
 import { firstExecutable, readBinaryVersion } from './probe-binaries.ts';
@@ -55,8 +55,7 @@ async function refuseFullDisk(directory: string, files: readonly string[]): Prom
 async function copyExecutable(from: string, to: string): Promise<void> {
   await copyFile(from, to, constants.COPYFILE_FICLONE);
   await chmod(to, 0o700);
-  const file = await open(to, 'r');
-  await file.sync().finally(() => file.close());
+  await syncFile(to);
 }
 
 /** Another node that shares the cache may have made the same copy in the meantime. */

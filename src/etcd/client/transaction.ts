@@ -1,4 +1,5 @@
 import type { ICompare, IRequestOp, IResponseOp, ITxnRequest } from 'etcd3';
+import { prefixRange } from '../users/key-range.ts';
 import { keyValueFromWire } from './decode.ts';
 import type { Condition, KeyValue, Operation, Transaction } from './endpoint.ts';
 
@@ -29,7 +30,8 @@ function operationToWire(operation: Operation): IRequestOp {
   const key = Buffer.from(operation.key);
   switch (operation.kind) {
     case 'get':
-      return { request_range: operation.prefix ? { key, range_end: prefixEnd(key) } : { key } };
+      if (!operation.prefix) return { request_range: { key } };
+      return { request_range: { key, range_end: prefixRange(operation.key).end } };
     case 'put': {
       const put = { key, value: Buffer.from(operation.value) };
       const { leaseId } = operation;
@@ -42,12 +44,4 @@ function operationToWire(operation: Operation): IRequestOp {
       };
     }
   }
-}
-
-/** Returns the end of the key range for `prefix`, whose last character must be ASCII. */
-function prefixEnd(prefix: Buffer): Buffer {
-  const end = Buffer.from(prefix);
-  const last = end.length - 1;
-  end.writeUInt8(end.readUInt8(last) + 1, last);
-  return end;
 }

@@ -1,7 +1,8 @@
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { CallOptions } from '../client/endpoint.ts';
-import { type KeyRange, prefixRange } from './key-range.ts';
-import type { Permission, UserAdmin } from './user-admin.ts';
+import { isReadWrite } from './ensure-users.ts';
+import { prefixRange } from './key-range.ts';
+import type { UserAdmin } from './user-admin.ts';
 
 export interface NewUser {
   readonly user: string;
@@ -23,17 +24,13 @@ export async function addUser(
   const roles = await admin.rolesOf(user, bounds);
   if (roles !== null && roles.length > 0) throw exists(`The user ${quoted(user)} already exists`);
   const permissions = await admin.permissionsOf(user, bounds);
-  if (!(permissions ?? []).every((one) => isThis(one, range))) {
+  if (!(permissions ?? []).every((one) => isReadWrite(one, range))) {
     throw exists(`The role ${quoted(user)} already exists with different permissions`);
   }
   if (permissions === null) await admin.addRole(user, bounds);
   await admin.permit(user, { kind: 'readwrite', ...range }, bounds);
   if (roles === null) await admin.addUser(user, bounds);
   await admin.grant(user, user, bounds);
-}
-
-function isThis({ kind, key, end }: Permission, range: KeyRange): boolean {
-  return kind === 'readwrite' && key.equals(range.key) && end.equals(range.end);
 }
 
 function quoted(user: string): string {

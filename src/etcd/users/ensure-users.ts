@@ -79,6 +79,6 @@ function ignoreAlreadyExists(problem: unknown): void {
   if (toEtcdFault(problem).code !== 'already-exists') throw problem;
 }
 
-function isReadWrite({ kind, key, end }: Permission, range: KeyRange): boolean {
+export function isReadWrite({ kind, key, end }: Permission, range: KeyRange): boolean {
   return kind === 'readwrite' && key.equals(range.key) && end.equals(range.end);
 }
