@@ -64,10 +64,9 @@ export function examine(request: Examination): readonly Flaw[] {
   if (!Array.isArray(chain)) return [chain];
   const [leaf] = chain;
   if (leaf === undefined) return [noCertificate(certificate)];
-  const { path } = certificate;
   return [
     ...keyFlaws(leaf, request),
-    ...validityFlaws(leaf, path, request.now),
+    ...validityFlaws(leaf, request),
     ...chainFlaws(chain, request),
     ...usageFlaws(leaf, request),
     ...hostFlaws(leaf, request),
@@ -166,33 +165,25 @@ function readKey(file: PemFile): KeyObject | Flaw {
 
 function validityFlaws(
   { notBefore, notAfter }: Certificate,
-  path: string,
-  now: Date,
+  { certificate, now }: Examination,
 ): readonly Flaw[] {
+  const { path } = certificate;
   if (now > notAfter) {
     return [
-      flaw(
-        'expired',
-        { path },
-        {
-          sentence: `The certificate ${path} expired on ${formatTime(notAfter)}.`,
-          remedy: 'Run "e2d pki renew".',
-        },
-      ),
+      flaw('expired', certificate, {
+        sentence: `The certificate ${path} expired on ${formatTime(notAfter)}.`,
+        remedy: 'Run "e2d pki renew".',
+      }),
     ];
   }
   if (now.getTime() + clockSkewMs >= notBefore.getTime()) return [];
   return [
-    flaw(
-      'not-yet-valid',
-      { path },
-      {
-        sentence:
-          `The certificate ${path} is not valid before ${formatTime(notBefore)}, and this ` +
-          `machine's clock shows ${formatTime(now)}.`,
-        remedy: 'Correct the clock, or run "e2d pki renew".',
-      },
-    ),
+    flaw('not-yet-valid', certificate, {
+      sentence:
+        `The certificate ${path} is not valid before ${formatTime(notBefore)}, and this ` +
+        `machine's clock shows ${formatTime(now)}.`,
+      remedy: 'Correct the clock, or run "e2d pki renew".',
+    }),
   ];
 }
 

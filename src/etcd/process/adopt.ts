@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { isSameAddress } from '../../../machines/quorum.ts';
-import { EtcdLog, type LogLimits } from './etcd-log.ts';
+import { EtcdLog } from './etcd-log.ts';
 import { type EtcdPidFile, readLaunchRecord, readPidFile, writePidFile } from './pid-file.ts';
 import {
   commandLines,
@@ -20,7 +20,6 @@ export interface AdoptOptions {
   /** The peer and client URLs that the etcd must advertise. If absent, any URL is accepted. */
   readonly peerUrl?: string;
   readonly clientUrl?: string;
-  readonly logLimits?: LogLimits;
 }
 
 /** Each reason is a clause for "no etcd was adopted: ...". */
@@ -62,7 +61,7 @@ export async function adoptEtcd(options: AdoptOptions): Promise<Adoption> {
     elsewhere(found, 'initial-advertise-peer-urls', options.peerUrl) ??
     elsewhere(found, 'advertise-client-urls', options.clientUrl);
   if (reason !== null) return { kind: 'conflict', pid: found.pid, reason };
-  const log = new EtcdLog(options.stateDir, options.logLimits);
+  const log = new EtcdLog(options.stateDir);
   const record = await recordFor(found, recorded, { ...options, log });
   if (record === null) {
     const reason = `process ${found.pid} uses the data directory but was not started by e2d`;

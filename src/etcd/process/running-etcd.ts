@@ -35,7 +35,6 @@ export interface RunningEtcdOptions {
   readonly log: EtcdLog;
   /** Set if etcd is e2d's own child. Otherwise the process table is polled. */
   readonly childExit?: Promise<RawExit>;
-  readonly pollMs?: number;
   readonly rotateEveryMs?: number;
 }
 
@@ -45,6 +44,7 @@ export interface RawExit {
 }
 
 const killedWithinMs = 10_000;
+const adoptedPollMs = 200;
 
 /**
  * A running etcd, either launched or adopted. It holds nothing that keeps e2d or etcd alive.
@@ -138,7 +138,7 @@ export class RunningEtcd {
 
   async #pollUntilGone(): Promise<RawExit> {
     while (await this.#isThere()) {
-      if (!(await this.#pause(this.#options.pollMs ?? 200))) return new Promise(() => undefined);
+      if (!(await this.#pause(adoptedPollMs))) return new Promise(() => undefined);
     }
     return { code: null, signal: null };
   }
