@@ -102,7 +102,7 @@ export class RestoreWatch {
     const lines = stepsIn(enteredStates(from, to)).filter((line) => line !== this.#step);
     this.#step = lines.at(-1) ?? this.#step;
     const withdrawal = step.effects.find(({ id }) => id === 'withdrawProposal')?.reason;
-    if (withdrawal) this.#fault = withdrawal.sentence.replace(/^.* cannot be restored: /, '');
+    if (withdrawal) this.#fault = withdrawal.sentence.replace(/^.*? cannot be restored: /, '');
     if (isOrder(step)) {
       const isAnother = this.#isTaken || step.times > 1;
       this.#isTaken = true;

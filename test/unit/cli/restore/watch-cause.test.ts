@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import type { InspectedStep } from '../../../../machines/inspect-report.ts';
+import { withdrawalRequest } from '../../../../machines/paths/restore-from-snapshot/effect-inputs.ts';
+import { DamagedSegment } from '../../../../src/backup/chain/broken-chain.ts';
+import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
+import { InspectedRun } from '../../../support/inspect-example.ts';
+
+test('keeps the whole cause of a withdrawn proposal, including the lost revisions', () => {
+  const error = new DamagedSegment({ safe: 33, last: 38, what: 'a segment cannot be used' });
+  const { reason } = withdrawalRequest({ error } as never);
+  const report = new InspectedRun().report();
+  const step = {
+    seq: 1,
+    event: 'gossip.changed',
+    from: 'failed',
+    to: 'failed',
+    effects: [{ id: 'withdrawProposal', reason }],
+  } as unknown as InspectedStep;
+  const watch = new RestoreWatch({ kind: 'goBack', lineage: null, afterSeq: 0, pid: 1 });
+  const { verdict } = watch.note({
+    ...report,
+    node: { ...report.node, state: 'failed' },
+    recent: [step],
+  });
+  expect(verdict).toMatchObject({ sentence: expect.stringContaining(error.message) });
+});
