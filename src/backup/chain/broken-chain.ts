@@ -17,5 +17,27 @@ export class BrokenChain extends E2dError {
   }
 }
 
+interface Damage {
+  /** The newest revision that the damage does not rule out. */
+  readonly safe: number;
+  /** The newest stored revision. */
+  readonly last: number;
+  /** A clause that names the segment and says what is wrong with it. */
+  readonly what: string;
+}
+
 /** A segment is listed, but its content is truncated, corrupt, or from another history. */
-export class DamagedSegment extends BrokenChain {}
+export class DamagedSegment extends BrokenChain {
+  readonly damage: Damage;
+
+  constructor(damage: Damage, options: Partial<Pick<Details, 'remedy' | 'cause'>> = {}) {
+    const { safe, last, what } = damage;
+    const lost = `revisions ${safe + 1} to ${last} cannot be restored`;
+    super(`The change log is damaged, so ${lost}: ${what}.`, {
+      lastGoodRevision: safe,
+      remedy: `The newest revision that this change log can restore is ${safe}.`,
+      ...options,
+    });
+    this.damage = damage;
+  }
+}

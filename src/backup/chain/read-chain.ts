@@ -38,7 +38,7 @@ export async function* readChain(
   let safe = from === undefined ? start.revision : from.first - 1;
   let { hash = from === undefined ? RunningHash.from(start, key) : null } = reading;
   const broken = (what: string, cause?: unknown) =>
-    damagedSegmentError({ safe, last: chain.last }, what, cause);
+    new DamagedSegment({ safe, last: chain.last, what }, { cause });
   const wanted = chain.segments.filter(({ first }) => first > safe && first <= to);
   for await (const { segment, stored } of fetched(objects, wanted, { signal })) {
     // S1: if another node stored the same revisions, the two copies must match.
@@ -74,19 +74,6 @@ export async function pointBefore(
 ): Promise<{ readonly revision: number; readonly digest: string }> {
   const { before } = await readHead(await objects.read(key, { signal }), keys);
   return { revision: first - 1, digest: before };
-}
-
-export function damagedSegmentError(
-  { safe, last }: { readonly safe: number; readonly last: number },
-  what: string,
-  cause?: unknown,
-): DamagedSegment {
-  const lost = `revisions ${safe + 1} to ${last} cannot be restored`;
-  return new DamagedSegment(`The change log is damaged, so ${lost}: ${what}.`, {
-    lastGoodRevision: safe,
-    remedy: `The newest revision that this change log can restore is ${safe}.`,
-    cause,
-  });
 }
 
 interface Fetched {

@@ -18,7 +18,6 @@ import {
   nameOfPoint,
   type Query,
   requestNamed,
-  requirePlan,
 } from '../snapshots/follow-plan.ts';
 import { type Chosen, refuseUnconfirmed } from '../snapshots/read-store.ts';
 import type { ClusterPeer } from './living-mates.ts';
@@ -74,9 +73,10 @@ export async function chooseFromListing(
     throw await parts.failure.explain(problem, tried, async (revision) => {
       const earlier: RestoreRequest =
         revision === null ? { kind: 'snapshot', id } : { kind: 'revision', revision, from: id };
-      const plan = await requirePlan(backup, { request: earlier, seeker });
-      await parts.admit({ ...plan, isPinned: false });
-      return nameOfPlan(plan);
+      return followPlan(backup, { request: earlier, seeker }, async (plan) => {
+        await parts.admit({ ...plan, isPinned: false });
+        return nameOfPlan(plan);
+      });
     });
   }
 }

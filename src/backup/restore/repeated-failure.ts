@@ -1,13 +1,13 @@
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { BrokenChain } from '../chain/broken-chain.ts';
+import { BrokenChain, DamagedSegment } from '../chain/broken-chain.ts';
 import { nameOfPlan } from '../snapshots/follow-plan.ts';
 
 /** Tries to restore a revision, or the snapshot alone for null. Returns its name if that works. */
 type Attempt = (revision: number | null) => Promise<string>;
 
-/** Each attempt can take as long as the restore itself. */
-const mostRevisionsTried = 3;
+/** Each replay can take as long as the restore itself. */
+const mostFailedReplays = 3;
 
 /** Notices that an automatic restore keeps failing at the same point, and finds one that works. */
 export class RepeatedFailure {
@@ -37,11 +37,14 @@ export class RepeatedFailure {
 
 async function newestWorking(lastGood: number, { legs }: RestorePlan, attempt: Attempt) {
   let revision = lastGood;
-  for (let tried = 0; tried < mostRevisionsTried && revision >= (legs[0]?.first ?? 1); tried += 1) {
+  let failedReplays = 0;
+  while (failedReplays < mostFailedReplays && revision >= (legs[0]?.first ?? 1)) {
     try {
       return await attempt(revision);
     } catch (problem) {
       if (!(problem instanceof BrokenChain)) throw problem;
+      // A damaged segment shows exactly where to try next, but a failed replay only gives a guess.
+      if (!(problem instanceof DamagedSegment)) failedReplays += 1;
       revision = Math.min(problem.lastGoodRevision, revision - 1);
     }
   }

@@ -105,11 +105,17 @@ export async function followPlan<T>(
 function finalError(refusal: Refusal, query: Query, failure: E2dError | undefined): E2dError {
   if (!(failure instanceof BrokenChain)) return errorOf(refusal, query, failure);
   if (!(failure instanceof DamagedSegment) || refusal.nearest.length === 0) return failure;
-  return new DamagedSegment(failure.message, {
-    lastGoodRevision: failure.lastGoodRevision,
-    remedy: `${describeNearestPoints(refusal.nearest)} ${errorOf(refusal, query).remedy}`,
-    cause: failure.cause,
-  });
+  const safe = lastReachable(failure, refusal, query.request);
+  const remedy = `${describeNearestPoints(refusal.nearest)} ${errorOf(refusal, query).remedy}`;
+  return new DamagedSegment({ ...failure.damage, safe }, { remedy, cause: failure.cause });
+}
+
+/** S15: another node may have stored some of the damaged revisions in segments of its own. */
+function lastReachable({ damage }: DamagedSegment, { nearest }: Refusal, request: RestoreRequest) {
+  if (request.kind !== 'latest' && request.kind !== 'revision') return damage.safe;
+  const wanted = request.kind === 'latest' ? damage.last : Math.min(request.revision, damage.last);
+  const earlier = nearest.map(({ revision }) => revision).filter((revision) => revision < wanted);
+  return Math.max(damage.safe, ...earlier);
 }
 
 function segmentAfter(revision: number, { legs }: RestorePlan): string | undefined {

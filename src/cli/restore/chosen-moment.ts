@@ -56,8 +56,12 @@ export async function shownPlan(plan: RestorePlan, backup: BackupReader): Promis
   const shown = { ...entry, id: nameOfPlan(plan), record: { ...entry.record, revision } };
   const leg = legs.at(-1);
   if (leg === undefined) return { shown };
-  // A segment's name has the time of its last revision.
-  let changedAtMs = leg.chain.segments.find(({ last }) => last === revision)?.seenMs ?? 0;
+  // A segment's name has the time of its last revision, even if the plan uses another copy.
+  const { mark } = leg.chain.points.find((point) => point.revision === revision) ?? {};
+  const listed = backup.contents.logs.get(leg.snapshotId)?.listed ?? [];
+  const copies = listed.filter(({ after }) => after === mark);
+  const ending = [...leg.chain.segments, ...copies].find(({ last }) => last === revision);
+  let changedAtMs = ending?.seenMs ?? 0;
   const toRead = changedAtMs === 0 ? [{ ...leg, first: revision }] : [];
   for await (const { seen } of backup.changes(toRead)) changedAtMs = seen.toMs;
   return { shown, changedAtMs };

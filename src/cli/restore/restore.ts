@@ -5,7 +5,7 @@ import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
-import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
+import { followPlan } from '../../backup/snapshots/follow-plan.ts';
 import { askLogPosition, askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
@@ -130,13 +130,16 @@ export async function findInBackup(
 ): Promise<Found> {
   const { lineage } = report.cluster;
   const seeker = seekerFor(lineage, backup);
-  const plan = await requirePlan(backup, { request: requestOf(invocation, backup), seeker });
+  const query = { request: requestOf(invocation, backup), seeker };
+  const { plan, shown, ...changes } = await followPlan(backup, query, async (tried) => ({
+    plan: tried,
+    ...(await shownPlan(tried, backup)),
+  }));
   printWarnings(plan.warnings, invocation);
   if (mode !== 'goBack') await warnOfLaterChanges(plan, backup, invocation);
   const { entry } = plan;
   const { listing } = backup;
   const { entries } = listing;
-  const { shown, ...changes } = await shownPlan(plan, backup);
   // The preview says what the restore discards, so it needs the end of the log.
   if (entry.kind === 'e2d') await backup.logOf(entry);
   const storedUpTo = newestListed(lineageOf(entry) ?? '', backup);

@@ -1,7 +1,7 @@
 import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
 import type { Leg } from '../../../machines/backup/planner/types.ts';
+import { DamagedSegment } from '../../backup/chain/broken-chain.ts';
 import { eventLine } from '../../backup/chain/event-lines.ts';
-import { damagedSegmentError } from '../../backup/chain/read-chain.ts';
 import { RunningHash } from '../../backup/chain/running-hash.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { type Keyspace, sealed } from '../etcd/keyspace.ts';
@@ -24,7 +24,7 @@ export async function readLegChanges(
   let hash =
     start && wanted[0]?.first === start.revision + 1 ? RunningHash.from(start, null) : null;
   const broken = ({ key, first: from }: Segment) =>
-    damagedSegmentError({ safe: from - 1, last: chain.last }, `${key} cannot be used`);
+    new DamagedSegment({ safe: from - 1, last: chain.last, what: `${key} cannot be used` });
   const bodies = await Promise.all(wanted.map(({ key }) => read(key)));
   const changes = wanted.flatMap((segment, at) => {
     const body = bodies[at];
