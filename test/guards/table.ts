@@ -8,18 +8,17 @@ export const tablePath = 'test/reports/guards.md';
 
 const heading = `# Guards
 
-A safety rule is worth what enforces it, and what enforces it is worth what notices when it is gone. Below is every guard of the [safety rules](../../docs/safety.md): what it asks, where it stands, and the test or the seed of the simulation that fails without it.
+This page lists the code that enforces each [safety rule](../../docs/safety.md), and the test or simulation seed that fails without it.
 
 \`\`\`sh
 npm run test:guards
 \`\`\`
 
-takes each of them out of the code as it is loaded, one at a time and without touching a file, runs what is to notice, and fails when nothing does. \`npm run test:guards -- S11\` does so for one rule. The list is in \`test/guards/\`; this page is written from it by \`npm run test:guards -- --write\`, and the test run fails when it is stale.
+This command removes one guard at a time, in memory, and checks that its test fails. Add \`-- S11\` to check one rule. The list is in \`test/guards/\`. After you change it, regenerate this page with \`npm run test:guards -- --write\`.
 
-Some guards back each other up: where one alone would already refuse, both are taken out together, or the other in a test of its own. That the margin of quorum is asked for on every removal is such a second line, implied by the evidence that goes before it.
+Some guards are redundant on purpose, such as the quorum check on every removal. They are removed together with the guard that they back up, or have a test of their own.
 `;
 
-/** The page, from the list. */
 export function renderTable(): string {
   const sections = (Object.keys(rules) as RuleId[]).map(sectionOf);
   return `${[heading, ...sections].join('\n')}`;

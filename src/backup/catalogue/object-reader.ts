@@ -102,7 +102,9 @@ function parse<Value>(text: string, schema: z.ZodType<Value>): Reading<Value> {
   // The value could be anything, including a deeply nested structure.
   if (!['undefined', 'number'].includes(typeof version))
     return broken('has a version that is not a number');
-  const issues = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
+  const issues = parsed.error.issues.map(({ path, message }) =>
+    path.length === 0 ? message : `${path.join('.')}: ${message}`,
+  );
   return broken(`does not match what e2d writes (${shortened(issues[0] ?? 'unknown', 300)})`);
 }
 

@@ -10,7 +10,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const sentence =
       ended === null
         ? 'The cluster is not paused.'
-        : `The pause ${byWhom(ended)} is over: e2d tends the cluster again.`;
+        : `The pause ${byWhom(ended)} has ended. e2d manages the cluster again.`;
     invocation.terminal.out(`${harmless(sentence)}\n`);
     return 0;
   });

@@ -42,7 +42,7 @@ async function unlessBusy(
   work: (bounds: LockedWork['bounds']) => Promise<unknown>,
 ): Promise<void> {
   const bounds = boundsOf({ signal });
-  const attempt = await attemptLock('conclude an order', deps, bounds);
+  const attempt = await attemptLock('complete a request', deps, bounds);
   if (attempt.kind === 'busy') return;
   try {
     await work(bounds);

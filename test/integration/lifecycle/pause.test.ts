@@ -62,7 +62,7 @@ test('a lost disk is replaced only after the pause ends', async () => {
   // The command must work on this node although its etcd is not running.
   const resumed = await order(lost, 'resume');
   expect(resumed).toMatchObject({ code: 0, stderr: '' });
-  expect(resumed.stdout).toMatch(/^The pause by \S+@\S+ \(moving racks\) is over: /);
+  expect(resumed.stdout).toMatch(/^The pause by \S+@\S+ \(moving racks\) has ended\. /);
   const after = await cluster.isHealthy();
   expect(after.members.map(({ id }) => id)).not.toEqual(before.members.map(({ id }) => id));
   await other.hasLogged(/"news":"cluster.resumed"/, 10_000);

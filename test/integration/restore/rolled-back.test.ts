@@ -32,19 +32,19 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   expect(readFileSync(mark, 'utf8')).toBe(marked);
 
   // S24: status must report a missing backup store even when there is nothing to write.
-  const isKnownSnapshotMissing = async () =>
+  const isMissing = async () =>
     (await node.report()).warnings.join().includes('lacks the marker file');
   const explain = () => node.explain();
   renameSync(folder, `${folder}.away`);
   mkdirSync(folder);
-  await waitUntil(isKnownSnapshotMissing, {
+  await waitUntil(isMissing, {
     what: 'status warns that the backup store is missing',
     withinMs: 20_000,
     explain,
   });
   rmSync(folder, { recursive: true });
   renameSync(`${folder}.away`, folder);
-  const isBack = async () => !(await isKnownSnapshotMissing());
+  const isBack = async () => !(await isMissing());
   await waitUntil(isBack, { what: 'the backup store is back', withinMs: 20_000, explain });
 
   await node.killBoth();

@@ -45,12 +45,12 @@ test('reports that it would have replaced a dead member with a spare, and that t
   await victim.kill();
   const etcd = createEtcdEndpoint(cluster.member(0).clientUrl);
   onTestFinished(() => etcd.close());
-  const isKnownSnapshotMissing = async () => {
+  const isOverdue = async () => {
     // A dead member is noticed by the writes that it misses.
     await etcd.put('/script', 'a');
     return [first, third].some(({ log }) => /would have removed member m1/.test(log));
   };
-  await waitUntil(isKnownSnapshotMissing, {
+  await waitUntil(isOverdue, {
     what: 'e2d would have removed the member',
     withinMs: 60_000,
     everyMs: 300,

@@ -260,26 +260,23 @@ describe('an unusable snapshot is skipped with a message', () => {
   test.each([
     ['whole', false],
     ['truncated, as during a copy', true],
-  ])(
-    'S1: if it was the newest one seen and is now incomplete (here: %s)',
-    async (_, isKnownSnapshotMissing) => {
-      const newest = buildRecord({ takenAtMs: NOW_MS, revision: 900 });
-      const older = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
-      const data = isKnownSnapshotMissing ? { [dataKey(newest.id)]: 'x' } : {};
-      const store = new MemoryStore({ ...objectsOf(older), ...objectsOf(newest), ...data });
-      const seen = {
-        isOwn: true,
-        lineage: newest.lineage,
-        isBroken: false,
-        problem: 'It is missed.',
-      };
-      const remembered = { ...seen, id: newest.id };
-      const { unknown } = await new Catalogue(store.open(), async () => remembered).list({
-        signal,
-      });
-      expect(unknown).toEqual(isKnownSnapshotMissing ? [remembered] : []);
-    },
-  );
+  ])('S1: if it was the newest one seen and is now incomplete (here: %s)', async (_, isMissing) => {
+    const newest = buildRecord({ takenAtMs: NOW_MS, revision: 900 });
+    const older = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
+    const data = isMissing ? { [dataKey(newest.id)]: 'x' } : {};
+    const store = new MemoryStore({ ...objectsOf(older), ...objectsOf(newest), ...data });
+    const seen = {
+      isOwn: true,
+      lineage: newest.lineage,
+      isBroken: false,
+      problem: 'It is missed.',
+    };
+    const remembered = { ...seen, id: newest.id };
+    const { unknown } = await new Catalogue(store.open(), async () => remembered).list({
+      signal,
+    });
+    expect(unknown).toEqual(isMissing ? [remembered] : []);
+  });
 
   test('when it is removed while it is read', async () => {
     const store = new MemoryStore(objectsOf(record));

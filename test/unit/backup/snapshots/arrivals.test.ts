@@ -61,6 +61,6 @@ test.each<[string, Parameters<typeof told>[0], boolean]>([
     ],
     false,
   ],
-])('detects whether a new snapshot is overdue: %s', (_, looks, isKnownSnapshotMissing) => {
-  expect(told(looks).at(-1) !== null).toBe(isKnownSnapshotMissing);
+])('detects whether a new snapshot is overdue: %s', (_, looks, isOverdue) => {
+  expect(told(looks).at(-1) !== null).toBe(isOverdue);
 });
