@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { get, request } from 'node:https';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -242,8 +242,10 @@ test('a real node serves its health routes, and recreates a deleted control sock
     what: 'the node is ready, a voter and the leader',
     withinMs: 20_000,
   });
-  // e2d may be writing to the directory at the same time, hence the retries.
-  rmSync(join(node.dataDir, 'e2d'), { recursive: true, maxRetries: 10 });
+  // Moved first, because e2d may create a file in the directory while it is being emptied.
+  const removed = join(cluster.folder, 'removed');
+  renameSync(join(node.dataDir, 'e2d'), removed);
+  rmSync(removed, { recursive: true });
   await waitUntil(async () => (await node.report()).node.pid === node.e2dPid, {
     what: 'e2d responds on its socket again after the state directory was cleared',
     withinMs: 20_000,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { SnapshotReport, StatusReport } from '../../../../machines/status-report.ts';
-import { backupSentence, snapshotLines } from '../../../../src/cli/snapshot/outlook.ts';
+import { snapshotLines } from '../../../../src/cli/snapshot/outlook.ts';
 import { renderStatus, renderVerboseStatus } from '../../../../src/cli/status/render.ts';
 import { isStatusReport } from '../../../../src/cli/status/report-shape.ts';
 import { degraded, surveying } from '../status-example.ts';
@@ -29,11 +29,17 @@ Warning: etcd 3.4 is past its end of life.
 `);
   });
 
+  test('has the details of restore tests and retention with --verbose', () => {
+    const text = renderVerboseStatus(degraded);
+    expect(text).toMatch(/000000004200-d4e5f6.* 120 keys.* 12\.3 s/s);
+    expect(text).toMatch(/kept 71.* removed 3.* 20m ago/);
+  });
+
   test('of a node that waits alone', () => {
     expect(renderStatus(surveying)).toBe(`No cluster yet (size 3)
 
 Quorum: unknown (no known leader)
-Backup: ${backupSentence(surveying)}
+Backup: none. No backup store is configured (--snapshot-backup-url).
 Certificates: none (TLS is off)
 Safe to stop one more member: no (only 2 of 3 voters are healthy)
 This node: m1 (e2d 0.1.0)

@@ -46,6 +46,7 @@ test('warnings appear in the summary and do not change the exit code', () => {
   const { text, report } = statusAfter([healthy], ['one', 'two']);
   expect(text).toContain('healthy (3 of 3 voters healthy), 2 warnings\n');
   expect(text).toContain('\nNext: ');
+  expect(text).not.toContain('nothing to do');
   expect(healthOf(report)).toBe('well');
 });
 
@@ -63,6 +64,7 @@ test.each([
   const { text } = statusAfter([event]);
   expect(text).toContain('— degraded');
   expect(text).toContain('\nNext: ');
+  expect(text).not.toContain('nothing to do');
 });
 
 test.each([

@@ -61,6 +61,11 @@ describe('a rotation step', () => {
     expect(active(run.done('yieldTurn', null))).toEqual([effect]);
   });
 
+  test('is not retried while a restart that went first is in progress', () => {
+    const run = settledVoter().send(outdated(work)).fails(effect);
+    expect(active(run.elapse('obstructionRetry'))).toEqual(['takeTurn']);
+  });
+
   test('runs between two requests for the restart lock', () => {
     const run = settledVoter().send(outdated()).send(outdated(work));
     for (let round = 0; round < 3; round += 1) {
