@@ -19,7 +19,7 @@ describe('the live node', () => {
     expect(await activeIn('member', 'member.active.etcd')).toEqual([
       'member.active.etcd.launching',
     ]);
-    expect(await text('decision')).toMatch(/^S9\s*this node has its data, so it restarts from it/);
+    expect(await text('decision')).toMatch(/^S9\s*this node has data, and restarts from it/);
     expect(await text('summary')).toContain('restart-existing');
     expect(await text('tree')).toContain('Starts etcd in its own session');
     expect(await text('actors')).toMatch(/launch etcd\s*S9: /);

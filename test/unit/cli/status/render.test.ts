@@ -32,7 +32,7 @@ Warning: etcd 3.4 is past its end of life.
   test('has the details of restore tests and retention with --verbose', () => {
     const text = renderVerboseStatus(degraded);
     expect(text).toMatch(/000000004200-d4e5f6.* 120 keys.* 12\.3 s/s);
-    expect(text).toMatch(/kept 71.* removed 3.* 20m ago/);
+    expect(text).toContain('last pruned 20m ago: 71 kept, 3 removed');
   });
 
   test('of a node that waits alone', () => {
