@@ -93,11 +93,13 @@ describe('encrypted columns', () => {
     const [one, other] = [rowOf('a'), rowOf('b')].map((pair) => JSON.parse(String(pair?.value)));
     const store = openStore(url(), 5_000);
     onTestFinished(() => store.close());
+    const flipped = Buffer.from(other.note.sealed, 'base64');
+    flipped[0] = ~flipped.readUInt8(0);
     const forged = [
       { ...other, note: one.note },
       { ...other, note: other.email },
       { ...other, note: 'in the clear' },
-      { ...other, note: { ...other.note, sealed: other.note.sealed.replace(/^./, '_') } },
+      { ...other, note: { ...other.note, sealed: flipped.toString('base64') } },
     ];
     for (const value of forged.map((row) => JSON.stringify(row))) {
       await store.transact({ checks: [], success: [{ put: rowOf('b')?.key ?? '', value }] });

@@ -136,7 +136,7 @@ describe('the live node', () => {
     const page = await open();
     await nodeAt(0).fallSilent();
     await page.getByText('Unreachable', { exact: true }).waitFor();
-    expect(await text('problem')).toContain('no socket');
+    expect(await text('problem')).toMatch(/the control socket \S+ does not exist/);
     expect(await page.locator('#glance').getAttribute('data-health')).toBe('unknown');
     expect(await text('glance')).toMatch(/This node is unreachable\. Last report: [\d:.]+/);
     await nodeAt(0).answer();
