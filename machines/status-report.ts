@@ -327,7 +327,7 @@ export interface ChangesReport {
   readonly fault: string | null;
   /** Why the change log cannot continue until the next snapshot, as a clause. Null while it can. */
   readonly ended: string | null;
-  /** The earliest point in time that can be restored from changes. Null while it is unknown. */
+  /** The start of the oldest change log that this node knows of. Older backups may exist. */
   readonly reachableFrom: string | null;
   /** What this node would send to the backup store in a month, at the rate of the last hour. */
   readonly monthly: { readonly requests: number; readonly bytes: number };

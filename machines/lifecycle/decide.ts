@@ -255,9 +255,7 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   if (holders.length === 0) return null;
   const damaged = decideOnDamage(facts, 'this node has no data');
   if (damaged !== null) return damaged;
-  const has =
-    `${namesOf(holders)} ${holders.length === 1 ? 'has' : 'have'} data of a cluster that is ` +
-    'not responding';
+  const has = `${namesOf(holders)} ${holders.length === 1 ? 'has' : 'have'} data of a cluster`;
   const wait = {
     kind: 'wait',
     rule: 'S2',
@@ -266,12 +264,14 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   if (isPastQuorum(facts, holders)) {
     const members = holders.filter(({ wasRemoved }) => !wasRemoved);
     const on = (members.length === 0 ? holders : members).map(({ name }) => name);
-    const reason = `${has}. No other node has data, so quorum cannot return automatically`;
+    const reason =
+      `${has} that is not responding. No other node has data, so quorum cannot return ` +
+      'automatically';
     return { ...wait, reason, ...advise(runCommand(['recover'], { on })) };
   }
   const absent = holders.filter(({ liveness }) => liveness !== 'alive');
   const start = takeAction('start-members', `Start ${namesOf(absent)}.`);
-  const reason = `${has}. Waiting for that cluster`;
+  const reason = `${has} that has not responded yet. Waiting for that cluster`;
   return { ...wait, reason, ...(absent.length > 0 && { remedies: [start] }) };
 }
 

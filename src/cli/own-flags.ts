@@ -55,3 +55,7 @@ export function helpOf({ words }: Command): string {
 export function usageError(problem: string, { command }: Pick<Invocation, 'command'>): E2dError {
   return badConfig({ problems: [problem], warnings: [] }, helpOf(command));
 }
+
+export function isVerbose({ flags }: Pick<Invocation, 'flags'>): boolean {
+  return flags.given.some(({ option, text }) => option === 'verbose' && text !== 'false');
+}

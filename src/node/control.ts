@@ -262,7 +262,9 @@ export function logAdminRequest(
     caller.kind === 'local' ? 'a local user' : `${caller.name} (${caller.role}, ${caller.address})`;
   // The text log format would write a field named `caller` into the message.
   const facts = { askedBy: caller, method: method?.slice(0, 40), order: parameters.order };
+  // `e2d recover` uses the same method as `e2d restore`.
+  const request = method === 'restore' ? 'restore or recover' : method;
   if (refusal !== null) log.warn(facts, `Refused a request from ${by}: ${refusal}.`);
-  else if (isOrder) log.info(facts, `Command from ${by}: ${method}.`);
+  else if (isOrder) log.info(facts, `Received a request from ${by}: ${request}.`);
   else log.trace(facts, `Query from ${by}: ${method}.`);
 }

@@ -243,9 +243,9 @@ function endWatch(watch: { readonly stop: () => void }): void {
 }
 
 const farewells = {
-  'stop-etcd': 'if etcd is running, it hands over leadership and stops.',
+  'stop-etcd': 'stopping etcd. If it is the leader, it transfers leadership first.',
   leave: 'this member leaves the cluster, and etcd stops.',
-  'keep-etcd': 'if etcd is running, it keeps running for the next e2d to adopt.',
+  'keep-etcd': 'leaving etcd running, for the next e2d to adopt.',
 };
 
 function openHost(config: NodeConfig, parts: RealHostParts, owned: Owned): RealHost {

@@ -22,7 +22,9 @@ export function shutdownLogEvents(step: Step): readonly News[] {
     const sentence =
       revision === null
         ? `no shutdown record was written: other members have not stopped yet, or the backup lacks their last writes. ${consequence}`
-        : `the cluster shut down cleanly at revision ${revision}. New machines can restore it automatically`;
+        : `wrote the shutdown record at revision ${revision}. A majority of the members has ` +
+          'stopped, and all writes are backed up. New machines can restore the cluster ' +
+          'automatically once no old member responds';
     return [{ ...news, level: 'info', sentence }];
   }
   const failure = failureIn(step);

@@ -163,7 +163,7 @@ export function behindWarning(health: BackupHealthReport): string | null {
     restorableRevision === null
       ? 'nothing is known to be restorable'
       : `writes after revision ${restorableRevision} cannot be restored`;
-  return `the backup is ${wholeSeconds(behindMs)} behind (limit ${wholeSeconds(limitMs)}): ${lost} from the backup store`;
+  return `the backup is ${wholeSeconds(behindMs)} behind (unhealthy after ${wholeSeconds(limitMs)}): ${lost} from the backup store`;
 }
 
 /** Explains why continuous backup is enabled but not running. Returns null if it is running. */

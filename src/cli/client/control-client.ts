@@ -169,7 +169,8 @@ async function hasEnded(
       ? `it was stopped on request ${since}.`
       : `it exited ${since}. ${problem.sentence}`;
   const first = problem === null ? '' : `${problem.remedy ?? 'See its log for details.'} `;
-  return new E2dError(`e2d is not running with this state directory: ${ended}`, {
+  const directory = dirname(socketPath);
+  return new E2dError(`e2d is not running with this state directory (${directory}): ${ended}`, {
     code: 'E2D_NOT_RUNNING',
     // A start that fails on its configuration has no state directory to record the failure in.
     remedy:
@@ -188,8 +189,8 @@ function unreachable(socketPath: string, cause: NodeJS.ErrnoException): E2dError
         {
           code: 'E2D_NOT_RUNNING',
           remedy:
-            `Start it with ${howToStart}. If it is already running, pass the --config or ` +
-            '--data-dir that it uses, or check its log for what it is waiting for.',
+            `Start it with ${howToStart}. If e2d is running, pass its --config or ` +
+            '--data-dir to this command. If it is still starting, check its log.',
           cause,
         },
       );

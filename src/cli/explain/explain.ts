@@ -1,10 +1,10 @@
 import { ownCharts } from '../../visualize/own-charts.ts';
 import type { Invocation } from '../command.ts';
 import { screenOf } from '../inspect/screen.ts';
-import { isOn, refuseBadFlags } from '../own-flags.ts';
+import { isOn, isVerbose, refuseBadFlags } from '../own-flags.ts';
 import { renderTopic, renderTopicList } from './render.ts';
 import { findTopics } from './search.ts';
-import { topicsOf } from './topics.ts';
+import { type Topic, topicsOf } from './topics.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
@@ -16,10 +16,16 @@ export async function run(invocation: Invocation): Promise<number> {
     return 0;
   }
   const screen = screenOf({ stream: process.stdout, env: process.env });
+  const shown = isVerbose(invocation) ? topics : topics.map(withoutInternals);
   const lines =
     argument === undefined
       ? renderTopicList(all, screen)
-      : topics.flatMap((one, index) => [...(index === 0 ? [] : ['']), ...renderTopic(one, screen)]);
+      : shown.flatMap((one, index) => [...(index === 0 ? [] : ['']), ...renderTopic(one, screen)]);
   terminal.out(`${lines.join('\n')}\n`);
   return 0;
+}
+
+/** The details of a rule are internal states and transitions, which an operator rarely needs. */
+function withoutInternals(topic: Topic): Topic {
+  return topic.kind === 'rule' ? { ...topic, details: {} } : topic;
 }

@@ -40,7 +40,9 @@ function healthInWords(health: BackupHealthReport): string {
   const { behindMs, limitMs, restorableRevision: revision, checkedAgoMs } = health;
   if (behindMs === null) return 'not known yet';
   const ago = checkedAgoMs < 1_000 ? null : `${formatAge(checkedAgoMs)} ago`;
-  if (revision !== null && behindMs === 0) {
+  const isUnhealthy = behindMs > limitMs;
+  if (revision === null && !isUnhealthy) return 'waiting for the first snapshot';
+  if (behindMs === 0 || (ago !== null && behindMs < 1_000)) {
     // S24: the verdict is as old as this node's last read of the backup store.
     return ago === null
       ? `up to date (revision ${revision})`
@@ -49,10 +51,17 @@ function healthInWords(health: BackupHealthReport): string {
   const checked = ago === null ? '' : `, checked ${ago}`;
   const reach =
     revision === null ? 'nothing is restorable' : `restorable up to revision ${revision}`;
-  const verdict = behindMs > limitMs ? 'UNHEALTHY, ' : '';
-  return (
-    `${verdict}${formatAge(behindMs)} behind (${reach}, limit ` + `${formatAge(limitMs)}${checked})`
-  );
+  const verdict = isUnhealthy ? 'UNHEALTHY, ' : '';
+  const limit = `unhealthy after ${formatAge(limitMs)}`;
+  return `${verdict}${formatAge(behindMs)} behind (${reach}, ${limit}${checked})`;
+}
+
+/**
+ * A node knows only the start of the oldest change log that it has seen. The backup store may have
+ * older change logs and snapshots.
+ */
+export function describeEarliestPoint(time: string | null): string | null {
+  return time === null ? null : `${time} or earlier ("e2d snapshot list --ranges")`;
 }
 
 /**
@@ -92,7 +101,7 @@ function changesInWords(changes: ChangesReport | undefined): readonly string[] {
   if (ended !== null) return [`the change log restarts from a new snapshot: ${ended}`];
   const cost = `${monthly.requests.toLocaleString('en')} requests and ${formatSize(monthly.bytes)}`;
   return [
-    ...(reachableFrom === null ? [] : [`earliest restore point of this lineage: ${reachableFrom}`]),
+    ...(reachableFrom === null ? [] : [`restorable from ${describeEarliestPoint(reachableFrom)}`]),
     `continuous backup needs ${cost} a month at the rate of the last hour`,
   ];
 }

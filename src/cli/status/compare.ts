@@ -3,13 +3,13 @@ import { table } from '../output/table.ts';
 
 const header = ['MEMBER', 'CLUSTER', 'LEADER', 'MEMBERS', 'ETCD', 'REVISION', 'HASH', 'ADDRESS'];
 
-/** Renders the members side by side, followed by a verdict. */
+/** Renders the verdict, followed by the members in order of name. */
 export function renderComparison(comparison: MemberComparison): string {
-  const rows = comparison.members.map((view) =>
-    columns.map((column) => String(view[column] ?? '?')),
-  );
+  const rows = comparison.members
+    .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
+    .map((view) => columns.map((column) => String(view[column] ?? '?')));
   const lines = table(header, rows, ['ADDRESS', 'MEMBERS', 'ETCD']);
-  return `${lines.join('\n')}\n\n${renderVerdict(comparison)}`;
+  return `${renderVerdict(comparison)}\n${lines.join('\n')}\n`;
 }
 
 /** Renders only whether the members agree, and any differences. */

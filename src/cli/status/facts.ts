@@ -9,7 +9,7 @@ import type {
 } from '../../../machines/status-report.ts';
 import { pathText } from '../../node/reports/path-text.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
-import { backupSentence, snapshotLines } from '../snapshot/outlook.ts';
+import { backupSentence, describeEarliestPoint, snapshotLines } from '../snapshot/outlook.ts';
 import { describeQuorum } from './cluster-words.ts';
 
 /** A label and its value. The line is omitted if the value is null. */
@@ -74,14 +74,11 @@ function quorumWithLeader(report: StatusReport): string {
 
 function backupFacts(snapshots: SnapshotReport): Fact[] {
   return [
-    ['Earliest restore point', snapshots.changes?.reachableFrom ?? null],
+    ['Restorable from', describeEarliestPoint(snapshots.changes?.reachableFrom ?? null)],
     ['Last snapshot', describeLastSnapshot(snapshots)],
     ['Last restore test', describeRestoreTest(snapshots)],
   ];
 }
-
-/** A listing of the backup store is overdue after this time. */
-const staleListingMs = 180_000;
 
 /** S24: a node that does not take the snapshots knows only its last listing of the store. */
 function describeLastSnapshot(snapshots: SnapshotReport): string | null {
@@ -91,8 +88,7 @@ function describeLastSnapshot(snapshots: SnapshotReport): string | null {
   }
   if (newestAgeMs === undefined) return null;
   const age = newestAgeMs === null ? 'none yet' : `${formatAge(newestAgeMs)} ago`;
-  if (storeReadMs >= staleListingMs) return `${age} (checked ${formatAge(storeReadMs)} ago)`;
-  return newestAgeMs === null ? age : `at most ${age}`;
+  return storeReadMs < 1_000 ? age : `${age} (checked ${formatAge(storeReadMs)} ago)`;
 }
 
 const testOutcomes = { proven: 'passed', inconclusive: 'inconclusive', failed: 'FAILED' } as const;

@@ -2,7 +2,7 @@ import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import type { PeerReport, StatusReport, WaitReport } from '../../../machines/status-report.ts';
 import { sanitizeLines } from '../../errors/shown.ts';
-import { nothingToDo, verdictOf } from '../../node/reports/health.ts';
+import { checkWarning, nothingToDo, verdictOf } from '../../node/reports/health.ts';
 import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
@@ -54,6 +54,16 @@ export function oneLineStatus(report: StatusReport): string {
   return `${headline(report)}. ${outlook}`;
 }
 
+/** Renders what `--wait` is waiting for. */
+export function renderProgress(report: StatusReport): string {
+  const { waitingFor: wait, next } = report;
+  const why =
+    wait === null
+      ? `Next: ${next}`
+      : `Cause: ${withRule({ rule: wait.rule, reason: wait.sentence })}`;
+  return `${headline(report)}\n  ${why}`;
+}
+
 function ownScreen(): Pick<Screen, 'colour'> {
   return screenOf({ stream: process.stdout, env: process.env });
 }
@@ -75,7 +85,7 @@ function attentionLines(report: StatusReport): string[] {
 
 /** The next step may end by quoting a warning, which has its own line. */
 function nextLines({ next, warnings }: StatusReport): string[] {
-  if (next === nothingToDo) return [];
+  if (next === nothingToDo || next.startsWith(checkWarning)) return [];
   const quoted = warnings.map((warning) => `: ${warning}`).find((end) => next.endsWith(end));
   return [`Next: ${quoted === undefined ? next : next.slice(0, -quoted.length)}`];
 }

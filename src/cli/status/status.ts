@@ -7,11 +7,10 @@ import { askMembers, askStatus } from '../client/ask-reports.ts';
 import { askedNode } from '../client/asked-node.ts';
 import { mayAnswerLater } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
-import { isOn, usageError } from '../own-flags.ts';
+import { isOn, isVerbose, usageError } from '../own-flags.ts';
 import { presentError } from '../present-error.ts';
-import { headline } from './cluster-words.ts';
 import { renderComparison, renderVerdict } from './compare.ts';
-import { renderHealth, renderStatus, renderVerboseStatus } from './render.ts';
+import { renderHealth, renderProgress, renderStatus, renderVerboseStatus } from './render.ts';
 import { watchCluster } from './watch-cluster.ts';
 
 /** The comparison is slow, because every member hashes its keys. */
@@ -40,10 +39,6 @@ export async function run(invocation: Invocation): Promise<number> {
     invocation.terminal.err(presentError(problem, { verbose: isVerbose(invocation) }));
     return exitOf.down;
   }
-}
-
-function isVerbose({ flags }: Invocation): boolean {
-  return flags.given.some(({ option, text }) => option === 'verbose' && text !== 'false');
 }
 
 async function compare(invocation: Invocation): Promise<number> {
@@ -75,8 +70,8 @@ async function judge(invocation: Invocation): Promise<number> {
       return exit;
     }
     // Print progress at the start, and whenever the health changes.
-    const lines = found instanceof E2dError ? [found.message] : [headline(found), found.next];
-    if (exit !== told) terminal.err(`Waiting: ${lines.join('\n  next: ')}\n`);
+    const progress = found instanceof E2dError ? found.message : renderProgress(found);
+    if (exit !== told) terminal.err(`Waiting: ${progress}\n`);
     told = exit;
     await pause(waitMs.betweenChecks);
   }

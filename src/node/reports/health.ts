@@ -38,3 +38,6 @@ export function verdictOf(report: Judged & Pick<StatusReport, 'warnings'>): Heal
 
 /** The next step of a healthy cluster in which nothing is in progress. */
 export const nothingToDo = 'nothing to do';
+
+/** Starts the next step when the only problem is a warning. */
+export const checkWarning = 'an operator should check the warning';

@@ -70,7 +70,8 @@ export function logSteps(
       const fault = event['error'];
       const isOfDisk = snapshot.matches('awaitingDisk') && context.fault !== null;
       const what = isOfDisk ? `will retry: ${context.fault.message}` : messageOf(fault);
-      log[isNew ? 'warn' : 'debug']({ effect: event['actorId'], fault }, sentence(what));
+      const message = `Operation ${event.type.split('.').at(-1)} failed. ${sentence(what)}`;
+      log[isNew ? 'warn' : 'debug']({ effect: event['actorId'], fault }, message);
     }
     if (event.type === 'xstate.done.actor.keepRecord') {
       const said = 'Rewrote the cluster record, which was missing or belonged to another cluster.';
@@ -163,7 +164,7 @@ function namesIn({ identity, peers, strangers }: NodeContext): readonly string[]
 
 function messageOf(fault: unknown): string {
   const isFault = typeof fault === 'object' && fault !== null && 'message' in fault;
-  return isFault ? String(fault.message) : 'an operation failed for an unknown reason';
+  return isFault ? String(fault.message) : 'the cause is unknown';
 }
 
 function changeIn(output: unknown): ChangeOutcome | null {

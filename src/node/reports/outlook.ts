@@ -13,7 +13,7 @@ import { snapshotWarnings, wholeSeconds } from '../../backup/reports/snapshot-st
 import { namesOf } from '../../membership/member-reports.ts';
 import type { PendingTimer } from '../../runtime/driver.ts';
 import { credentialsWarning } from './causes.ts';
-import { type Judged, nothingToDo, verdictOf } from './health.ts';
+import { checkWarning, type Judged, nothingToDo, verdictOf } from './health.ts';
 import { keptWarning } from './kept-warning.ts';
 
 /** The rest of the report, which the outlook must not contradict. */
@@ -148,8 +148,8 @@ function changeOfMembers({ context }: NodeSnapshot, { members }: Reported): stri
   const name = namesOf(members.filter(({ id }) => id === memberId));
   const left = (timeoutMs: number) => wholeSeconds(Math.max(0, timeoutMs - (lastMs - sinceMs)));
   return ground === 'gone'
-    ? `wait for ${name}. Start it, or run e2d on a new machine, which can replace it in ` +
-        `${left(healthCheckTimeoutMs)} (rule S11)`
+    ? `start ${name} again. If it is still down in ${left(healthCheckTimeoutMs)}, a new node ` +
+        'can replace it (rule S11)'
     : `wait for the learner ${name} to catch up, then promote it. It has ` +
         `${left(learnerTimeoutMs)} left (rule S13)`;
 }
@@ -179,7 +179,7 @@ function silentMembers({ context }: NodeSnapshot, { members, etcd }: Reported): 
   );
   return tended.length === 0
     ? `wait for ${namesOf(silent)}, where etcd and e2d are both unreachable. Start e2d there`
-    : `wait for etcd on ${namesOf(tended)} to respond. e2d is running there and handling this`;
+    : `wait for etcd on ${namesOf(tended)} to respond. e2d there restarts it if needed`;
 }
 
 /** Describes how the cluster reaches its desired size. Any eligible node joins automatically. */
@@ -226,7 +226,7 @@ function pendingRestartsOutlook({ context }: NodeSnapshot): string | null {
 /** An e2d that has just adopted a running etcd knows nothing about the other members yet. */
 function firstProbeOutlook({ context }: NodeSnapshot): string | null {
   return context.observation === null
-    ? "check the cluster's members for the first time. Try again in a few seconds"
+    ? 'wait a few seconds for the first health check of the members'
     : null;
 }
 
@@ -234,8 +234,7 @@ function warned({ warnings, snapshots, timers }: Reported): string | null {
   const [gravest] = warnings;
   if (gravest === undefined) return null;
   const isOfSnapshots = gravest === snapshotWarnings(snapshots)[0];
-  if (!isOfSnapshots || snapshots?.failures === 0)
-    return `an operator should check the warning: ${gravest}`;
+  if (!isOfSnapshots || snapshots?.failures === 0) return `${checkWarning}: ${gravest}`;
   const retry = timers.find(({ id }) => id === 'snapshotRetry');
   const due = retry === undefined ? '' : ` in ${wholeSeconds(retry.leftMs)}`;
   return `retry the snapshot${due}: ${gravest}`;

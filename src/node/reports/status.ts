@@ -389,6 +389,10 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
   if (corruptWarning(context) !== null) {
     return { safe: false, reason: 'the data of one member differs from the others' };
   }
+  const [first, ...others] = votersOf(observation.members);
+  if (first !== undefined && others.length === 0) {
+    return { safe: false, reason: `${first.name} is the only voter` };
+  }
   const voters = votersOf(observation.members).length;
   const healthy = healthyVoters(observation.members, observation.statuses).length;
   const margin = quorumMargin(healthy, voters);

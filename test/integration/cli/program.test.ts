@@ -85,9 +85,8 @@ describe('exit codes and streams', () => {
     expect(found.err).toBe(
       'e2d: e2d is not running with this state directory: the control socket ' +
         `${folder}/data/e2d/e2d.sock does not exist.\nStart it with "systemctl start e2d" ` +
-        '(or its previous command line, if it is not a service). If it is already running, ' +
-        'pass the --config or --data-dir that it uses, or check its log for what it is ' +
-        'waiting for.\n',
+        '(or its previous command line, if it is not a service). If e2d is running, pass its ' +
+        '--config or --data-dir to this command. If it is still starting, check its log.\n',
     );
   });
 

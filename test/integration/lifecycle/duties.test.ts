@@ -66,7 +66,7 @@ test('a hung etcd is killed and restarted with all its data', async () => {
   const before = await cluster.node(0).gateway.put('/app/hang', 'seen', 5_000);
   signal(etcdPid, 'SIGSTOP');
   const leader = await cluster.leader();
-  const awaited = new RegExp(`wait for (etcd on )?${node.name}`);
+  const awaited = new RegExp(`(start|wait for( etcd on)?) ${node.name}`);
   await waitUntil(async () => awaited.test((await leader.report()).next), {
     what: `${leader.name} reports the unresponsive member`,
     withinMs: 10_000,

@@ -20,7 +20,7 @@ async function stopUnderLoad(cluster: TestCluster, shelf: Shelf) {
   expect(exits.map(({ code }) => code)).toEqual(exits.map(() => 0));
   await writer.stop();
   const logs = cluster.nodes.map(({ log }) => log).join('');
-  expect(logs, await cluster.explain()).toContain('cluster shut down cleanly');
+  expect(logs, await cluster.explain()).toContain('Wrote the shutdown record');
   return writer;
 }
 

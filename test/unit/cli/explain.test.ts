@@ -160,6 +160,11 @@ transitions it guards
     for (const line of lines.flat(2)) expect(line.length, line).toBeLessThanOrEqual(columns);
   });
 
+  test('shows the internal states of a rule only with --verbose', async () => {
+    expect((await e2d('explain', 'S2')).out).toMatch(/^S2 {2}rule\n(.+\n)+$/);
+    expect((await e2d('explain', 'S2', '--verbose')).out).toContain('transitions it guards');
+  });
+
   test('lists all topics without an argument', async () => {
     const { exit, out } = await e2d('explain');
     expect(exit).toBe(0);

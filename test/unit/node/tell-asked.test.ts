@@ -16,7 +16,7 @@ test('logs who made a request, in both log formats', async () => {
     const log = await createLog({ level: 'info', format, destination });
     logAdminRequest({ ...asked, caller }, log);
     const told = lines.join('');
-    expect(told).toContain('Command from olga (operator, 10.0.0.9): restore.');
+    expect(told).toContain('request from olga (operator, 10.0.0.9): restore or recover.');
     expect(told).toMatch(/askedBy\W+kind\W+remote/);
     expect(told).not.toContain('[object');
   }

@@ -82,8 +82,16 @@ test('R7: a hanging upload and its recovery appear in the status and the log', (
   expect(at(130, 905)).toBe(120);
   expect(snapshotWarnings(shown())).toEqual([expect.stringContaining('the backup is 2m behind')]);
   expect(backupSentence({ snapshots: shown() })).toBe(
-    'UNHEALTHY, 2m behind (restorable up to revision 900, limit 40s)',
+    'UNHEALTHY, 2m behind (restorable up to revision 900, unhealthy after 40s)',
   );
+  const sentenceOf = (restorableRevision: number | null, checkedAgoMs: number) => {
+    const [report, health] = [shown(), { behindMs: 300, limitMs: 40_000 }];
+    return backupSentence({
+      snapshots: report && { ...report, health: { ...health, restorableRevision, checkedAgoMs } },
+    });
+  };
+  expect(sentenceOf(12, 56_000)).toMatch(/^was up to date 56s ago \(revision 12\)/);
+  expect(sentenceOf(null, 0)).toBe('waiting for the first snapshot');
   run.done('storeChanges', { snapshotId: 's1', revision: 905, atMs: 130_000 });
   expect(at(131, 905)).toBe(0);
   expect(backupSentence({ snapshots: shown() })).toBe('up to date (revision 905)');

@@ -161,7 +161,7 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
       monthly: { requests: 518_400, bytes: 5_000_000 },
     };
     expect(lines({ state: 'resting', changes }).slice(-2)).toEqual([
-      '  earliest restore point of this lineage: 2026-11-14T00:00:00Z',
+      '  restorable from 2026-11-14T00:00:00Z or earlier ("e2d snapshot list --ranges")',
       '  continuous backup needs 518,400 requests and 4.8 MiB a month at the rate of the last hour',
     ]);
     const proof = degraded.snapshots?.proof && {
@@ -186,7 +186,8 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
     const next = `an operator should check the warning: ${warning}`;
     const text = renderStatus({ ...degraded, waitingFor: null, next });
     expect(text.split(warning)).toHaveLength(2);
-    expect(text).toContain(`Next: an operator should check the warning\nWarning: ${warning}\n`);
+    expect(text).toContain(`\n\nWarning: ${warning}\n`);
+    expect(text).not.toContain('Next:');
   });
 
   test('shows the node’s address until it has a name', () => {

@@ -61,7 +61,7 @@ const oneDown: StatusReport = {
   ),
   membersAgeMs: 12_000,
   peers: withN3({ liveness: 'failed' }),
-  next: 'wait for n3. Start it, or run e2d on a new machine, which can replace it in 1m (rule S11)',
+  next: 'start n3 again. If it is still down in 1m, a new node can replace it (rule S11)',
   safeToStopOne: { safe: false, reason: '2 of 3 voters are healthy, and quorum needs all of them' },
   warnings: ['certificates on n2 are expiring. Run "e2d status" there for details'],
 };
@@ -78,7 +78,7 @@ n3      follower  healthy  0    4711      25.0 MiB  https://10.0.0.3:2379
 
 Quorum: held for 1m1s (leader: n1)
 Backup: up to date (revision 4711)
-Earliest restore point: 2026-11-14T00:00:00Z
+Restorable from: 2026-11-14T00:00:00Z or earlier ("e2d snapshot list --ranges")
 Last snapshot: 42s ago (revision 4700)
 Last restore test: passed 6h ago
 Certificates: valid for 300d (server, the first to expire)
@@ -116,7 +116,7 @@ test.each<readonly [Partial<StatusReport>, string]>([
   [{ certificates: [] }, 'Certificates: unknown'],
   [
     { snapshots: { ...snapshots, state: 'idle', newestAgeMs: 300_000 } },
-    'Last snapshot: at most 5m ago\nCertificates:',
+    'Last snapshot: 5m ago\nCertificates:',
   ],
   [
     { snapshots: { ...snapshots, state: 'idle', newestAgeMs: 900_000, storeReadMs: 600_000 } },

@@ -45,7 +45,7 @@ test('a healthy cluster without warnings is summarized as healthy', () => {
 test('warnings appear in the summary and do not change the exit code', () => {
   const { text, report } = statusAfter([healthy], ['one', 'two']);
   expect(text).toContain('healthy (3 of 3 voters healthy), 2 warnings\n');
-  expect(text).toContain('\nNext: ');
+  expect(text).toContain('\nWarning: one\nWarning: two\n');
   expect(text).not.toContain('nothing to do');
   expect(healthOf(report)).toBe('well');
 });

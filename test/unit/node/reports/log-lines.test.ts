@@ -60,7 +60,7 @@ test('a change blocked by the hourly cap is logged as a warning only once', () =
 test('logs a failure as a warning, but leaves a fatal one to the final error', () => {
   const { lines, note } = logged();
   note(settledVoter().fails('keepRecord'));
-  expect(lines.at(-1)).toBe('warn KeepRecord failed.');
+  expect(lines.at(-1)).toBe('warn Operation keepRecord failed. KeepRecord failed.');
   const before = lines.length;
   note(new ChartRun().fails('prepare'));
   expect(lines.slice(before).filter((line) => line.startsWith('warn'))).toEqual([]);
@@ -68,7 +68,8 @@ test('logs a failure as a warning, but leaves a fatal one to the final error', (
 
 test('a repeated failure is a warning again after an hour, or after a success', () => {
   const { lines, note } = logged();
-  const warnings = () => lines.filter((line) => line === 'warn The store is away.').length;
+  const failed = 'warn Operation takeSnapshot failed.';
+  const warnings = () => lines.filter((line) => line === `${failed} The store is away.`).length;
   const { snapshot } = settledVoter();
   const come = (atMs: number, event: AnyEventObject) =>
     note({ snapshot, events: [event] }, [], atMs);
@@ -83,7 +84,7 @@ test('a repeated failure is a warning again after an hour, or after a success', 
   fail(3_602_000);
   expect(warnings()).toBe(3);
   fail(3_603_000, 'the store is full');
-  expect(lines.at(-1)).toBe('warn The store is full.');
+  expect(lines.at(-1)).toBe(`${failed} The store is full.`);
 });
 
 test('a removed member is still logged by name', () => {

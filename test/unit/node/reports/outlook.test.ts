@@ -49,7 +49,7 @@ describe('the next action in the status', () => {
 
   test('is to check the members if they have not been checked yet', () => {
     const { next } = statusReport(settledVoter().snapshot, inputs);
-    expect(next).toMatch(/^check the cluster's members for the first time/);
+    expect(next).toMatch(/^wait a few seconds for the first health check/);
   });
 
   test.each<readonly [string, Scene, RegExp]>([
@@ -66,12 +66,12 @@ describe('the next action in the status', () => {
     [
       'an unreachable member, by its address if it has no name',
       { members: [member('a'), member('b'), member('c', { name: '' })], answering: ['a', 'b'] },
-      /wait for etcd on http:\/\/c:2380 to respond\. e2d is running there and handling this/,
+      /wait for etcd on http:\/\/c:2380 to respond\. e2d there restarts it if needed/,
     ],
     [
       'a member that is down',
       { answering: ['a', 'b'], peers: [peer('b', { ...serving, unreachable: ['mc'] })] },
-      /wait for c\. Start it, or run e2d on a new machine, which can replace it in 1m \(rule S11\)/,
+      /start c again\. If it is still down in 1m, a new node can replace it \(rule S11\)/,
     ],
     [
       'a new member',
