@@ -93,7 +93,10 @@ export const commands: readonly Command[] = [
       timeout,
     },
     examples: [
-      { does: 'Show the node of /etc/e2d.yaml, or else the one in ./data', line: 'e2d status' },
+      {
+        does: 'Show the local node (uses /etc/e2d.yaml if it exists, otherwise ./data)',
+        line: 'e2d status',
+      },
       {
         does: 'Wait in a script until the cluster is healthy',
         line: 'e2d status --wait --timeout 2m',

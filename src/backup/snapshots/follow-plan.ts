@@ -15,6 +15,8 @@ import type { BackupReader, Seeker } from './backup-reader.ts';
 export interface Query {
   readonly request: RestoreRequest;
   readonly seeker: Seeker;
+  /** True if the command only reads the backup, so its errors must not speak of a restore. */
+  readonly isReadOnly?: boolean;
   /** Tells the user how to ask for a nearby point; by default with the flags of a restore. */
   readonly optionFor?: (point: RestorePoint) => string;
 }
@@ -148,17 +150,23 @@ const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string
 };
 
 export function errorOf(
-  { reason, message, nearest }: Refusal,
-  { request, optionFor }: Partial<Query> = {},
+  { reason, message: refused, nearest }: Refusal,
+  { request, optionFor, isReadOnly }: Partial<Query> = {},
   cause?: E2dError,
 ): E2dError {
   const { code, remedy } = answers[reason];
+  const message = isReadOnly
+    ? refused.replace(/^Cannot restore/, 'Cannot read the data at')
+    : refused;
   const options = { code: cause?.code ?? code, cause };
   if (nearest.length === 0) return new E2dError(message, { ...options, remedy });
   // A bare revision could mean another history than the one that the request named.
   const isNamed = request !== undefined && 'from' in request;
   const choices = nearest.map(optionFor ?? (isNamed ? nameOfPoint : restoreOption)).join(' or ');
-  return new E2dError(`${message} ${describeNearestPoints(nearest)}`, {
+  const lineages = new Set(nearest.map(({ entry }) => entry.record.lineage));
+  const isInJump = request?.kind === 'revision' && lineages.size > 1;
+  const jump = isInJump ? ' A restore between them made the revision number jump.' : '';
+  return new E2dError(`${message} ${describeNearestPoints(nearest)}${jump}`, {
     ...options,
     remedy: remedy === listThem ? `Use ${choices} instead.` : `${remedy} Or use ${choices}.`,
   });

@@ -25,8 +25,8 @@ export const ctlCommand: Command = {
     }),
     lineage: option(matching(/^\S+$/, 'a lineage name', 'LINEAGE'), {
       help:
-        'with restore-backup: lineage whose later writes to discard, if the cluster is still ' +
-        'running',
+        'with restore-backup: current lineage ID; confirms discarding the newer writes of a ' +
+        'running cluster',
     }),
     ...keysToStore,
     ...nodeSelectionFlags,

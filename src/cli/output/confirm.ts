@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises';
 import { anySignal } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { type Invocation } from '../command.ts';
+import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { commandLineWith } from './command-line.ts';
 import type { Terminal } from './terminal.ts';
@@ -13,6 +13,8 @@ export interface Question {
   readonly word: string;
   /** The full command that does the same without a prompt. */
   readonly command: string;
+  /** Why the flags given are not enough, for the error without a terminal. */
+  readonly problem?: string;
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
 }
@@ -24,7 +26,8 @@ export interface Question {
 export async function confirm(question: Question): Promise<void> {
   const { sentence, word, command, terminal, signal } = question;
   if (!process.stdin.isTTY || !terminal.errIsTerminal) {
-    throw new E2dError('Cannot ask for confirmation without a terminal. Nothing was changed.', {
+    const problem = question.problem ?? 'Cannot ask for confirmation without a terminal';
+    throw new E2dError(`${problem}. Nothing was changed.`, {
       code: 'E2D_NOT_CONFIRMED',
       remedy: `Review the plan, then run: ${command}`,
     });

@@ -7,13 +7,14 @@ const gap = '  ';
 
 /**
  * Returns the lines of a table. Columns are as wide as their widest cell, and two spaces apart. If
- * the terminal is too narrow, the columns in `spare` are dropped in order until it fits.
+ * the terminal is too narrow, the columns in `spare` are dropped in order until it fits. A
+ * terminal that does not know its width reports 0.
  */
 export function table(
   header: readonly string[],
   given: readonly (readonly string[])[],
   spare: readonly string[] = [],
-  width: number = process.stdout.columns ?? Number.POSITIVE_INFINITY,
+  width: number = process.stdout.columns || Number.POSITIVE_INFINITY,
 ): string[] {
   const rows = [header, ...given].map((row) =>
     header.map((_, column) => harmless(shortened(row[column] ?? '', longestCell))),

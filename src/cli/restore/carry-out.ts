@@ -63,7 +63,7 @@ export async function confirmLineage(
   lineage: string,
   invocation: Invocation,
   { signal }: Session,
-  sentence = `This discards all writes of lineage ${lineage} that are not in the restored data.`,
+  sentence = "This replaces the cluster's current data and discards any newer writes.",
 ): Promise<void> {
   const named = ownFlag('lineage', invocation);
   if (typeof named === 'string') refuseOtherLineage(named, lineage);
@@ -72,6 +72,7 @@ export async function confirmLineage(
     sentence,
     word: lineage,
     command: commandLineWith(`--yes --lineage ${lineage}`, invocation),
+    ...(isOn('yes', invocation) && { problem: '--yes requires --lineage' }),
     terminal: invocation.terminal,
     signal,
   });
@@ -96,9 +97,11 @@ export async function carryOut(
   const before = await askInspection(node, { timeoutMs, signal });
   const tell = (line: string) => terminal.err(`${line}\n`);
   await askNode(wayTo(node), { method: 'restore', order, leftBehind }, { timeoutMs, signal });
-  tell('The node accepted the request. The restore continues even if you stop this command.');
+  const what = invocation.command.words[0] === 'recover' ? 'recovery' : 'restore';
+  tell(`The node accepted the request. The ${what} continues even if you stop this command.`);
   const watch = new RestoreWatch({
     kind: order.kind,
+    isFromOwnData: order.kind === 'rebuild' && order.snapshotId === null,
     lineage: before.cluster.lineage,
     afterSeq: before.recent.at(-1)?.lastSeq ?? 0,
     pid: before.node.pid,

@@ -7,11 +7,11 @@ import { momentFlags } from '../snapshot/moment-flags.ts';
 
 const requestFlags = {
   yes: option(toggle, { help: 'skip the confirmation; requires --lineage' }),
-  lineage: option(text, { help: 'lineage whose later writes to discard, as shown by --dry-run' }),
+  lineage: option(text, { help: 'current lineage ID, as shown by --dry-run; confirms --yes' }),
   'dry-run': option(toggle, { help: 'run all checks, show the plan and change nothing' }),
   timeout,
   wait: option(duration(1000), {
-    help: 'time to follow the progress; the restore continues afterwards',
+    help: 'how long to wait for the result; a timeout does not cancel the request',
     default: '15m',
   }),
 };
@@ -23,7 +23,7 @@ export const restoreCommands: readonly Command[] = [
     summary: 'roll back to a backup, or approve the restore of a lost cluster',
     flags: {
       'call-off': option(toggle, {
-        help: 'cancel a restore request, or abandon a plan whose coordinator is gone',
+        help: 'cancel a pending restore, even if the node that started it is permanently lost',
       }),
       ...momentFlags,
       ...requestFlags,

@@ -54,10 +54,10 @@ export function renderRollback(parts: PreviewParts): string {
     keptLine(parts),
     discardedLine(parts),
     'Safety snapshot: e2d first takes a new snapshot of the current data.',
-    'Warning: writes after the safety snapshot are in neither snapshot. Stop all writers first.',
+    'Warning: writes made after the safety snapshot may be in no backup. Stop all writers first.',
     'Downtime: the cluster does not serve clients during the rollback.',
-    'Also rolled back: users, roles, whether authentication is enabled, and the desired etcd',
-    '  settings with their history.',
+    'Also rolled back: users, roles, whether authentication is enabled, and the etcd settings',
+    '  made with "e2d cluster set", including their change history.',
     'Afterwards: the cluster has a new lineage, with revisions far above all earlier ones.',
     `Will be moved aside: the current data on all ${report.cluster.requiredSize} nodes.`,
     ...expiryLines,
@@ -150,7 +150,7 @@ function sideBySide(parts: PreviewParts): string[] {
     size: sizeNow(report),
   };
   const rows = snapshotFacts(parts).map(([name, fact]) => [name, now[name] ?? '', fact]);
-  return table(['', 'CLUSTER NOW', `SNAPSHOT ${entry.id}`], rows, ['CLUSTER NOW']);
+  return table(['', 'CLUSTER NOW', `SNAPSHOT ${entry.id}`], rows);
 }
 
 /** Prefers the size from the node's own etcd, because the members are polled less often. */

@@ -42,7 +42,9 @@ function describeDiscarded({ source, before, leftBehind, copy }: RestoreReceipt)
     : 'later writes, if there were any';
 }
 
-/** Formats a range such as `revisions 891 to 900 (10)`. */
+/** Formats a range such as `revisions 891 to 900 (10 in total)`. */
 export function formatRevisionRange({ from, to }: RevisionRange): string {
-  return from === to ? `revision ${from}` : `revisions ${from} to ${to} (${to - from + 1})`;
+  return from === to
+    ? `revision ${from}`
+    : `revisions ${from} to ${to} (${to - from + 1} in total)`;
 }

@@ -28,32 +28,23 @@ export interface RecoveryView {
 }
 
 const header = ['SOURCE', 'TERM', 'INDEX', 'REVISION', 'SIZE', 'AGE', 'TESTED', 'WOULD LOSE'];
-/** Columns to drop on a narrow terminal, least important first. */
-const spare = ['TERM', 'INDEX', 'SIZE', 'TESTED', 'REVISION', 'AGE'];
 
 /** S15: compares the remaining sources, and shows what each choice would lose. */
 export function renderRecoverySources(view: RecoveryView): string {
   const { report, latest, ranked, storeProblem, olderSnapshots, movedAside } = view;
-  const { peers, node, cluster } = report;
-  const members = report.etcd.membersInData ?? report.members;
-  const alive = new Set([node.name, ...peers.filter(isAlive).map(({ name }) => name)]);
-  const unreachable = members.filter(({ name }) => !alive.has(name));
+  const { cluster } = report;
+  const unreachable = unreachableMembers(report);
   return [
     `Cluster ${cluster.id ?? 'unknown'} (lineage ${cluster.lineage}) has no quorum, as seen ` +
       'from this node.',
     ...(latest.sentence === null ? [] : [latest.sentence]),
-    'Remaining sources:',
+    proposalInWords(ranked),
     '',
     ...table(
       header,
       ranked.sources.map((one) => rowOf(one, ranked)),
-      spare,
     ),
     ...(olderSnapshots === 0 ? [] : [`and ${olderSnapshots} more snapshots in the backup store`]),
-    // Reasons go below the table, because they may be too wide for a column.
-    ...ranked.sources.flatMap(({ source, unfit }) =>
-      unfit === null ? [] : [`Not recommended: ${sourceName(source)} (${unfit}).`],
-    ),
     ...(report.etcd.check?.damaged ? [`On this node, ${report.etcd.check.problem}.`] : []),
     ...(storeProblem === null ? [] : [`The backup store is not listed: ${storeProblem}`]),
     ...(movedAside.length === 0
@@ -63,10 +54,7 @@ export function renderRecoverySources(view: RecoveryView): string {
             `${movedAside.join(', ')}`,
         ]),
     '',
-    ...(allMembersAccountedFor(report, members)
-      ? []
-      : unreachableMemberLines(unreachable.map(({ name, id }) => name || id))),
-    proposalInWords(ranked),
+    ...(unreachable.length === 0 ? [] : [...partitionWarning(unreachable), '']),
     '',
   ].join('\n');
 }
@@ -102,14 +90,22 @@ function isAlive({ liveness }: StatusReport['peers'][number]): boolean {
   return liveness === 'alive';
 }
 
-function unreachableMemberLines(names: readonly string[]): readonly string[] {
-  const members = names.length === 0 ? 'unreachable members' : joinWithAnd(names);
+/** Names the members whose data is missing from the comparison. */
+function unreachableMembers(report: StatusReport): readonly string[] {
+  const members = report.etcd.membersInData ?? report.members;
+  if (allMembersAccountedFor(report, members)) return [];
+  const alive = [report.node, ...report.peers.filter(isAlive)].map(({ name }) => name);
+  const names = members
+    .filter(({ name }) => !alive.includes(name))
+    .map(({ name, id }) => name || id);
+  return names.length === 0 ? ['the missing members'] : names;
+}
+
+function partitionWarning(unreachable: readonly string[]): readonly string[] {
   return [
-    ...(names.length === 0 ? [] : [`Unreachable: ${names.join(', ')}.`]),
-    'Warning: unreachable members may still be serving clients behind a network partition.',
-    '  Run "e2d status" there first. If they are, recovery creates a second writable cluster.',
-    `Writes that reached only ${members} will be lost. Their number is unknown.`,
-    'If a member can come back with its disk, bring it back instead: then nothing is lost.',
+    `Warning: ${joinWithAnd(unreachable)} may still be serving clients behind a network partition.`,
+    '  Recovery would then create a second writable cluster. Check with "e2d status" there first.',
+    '  If a member can come back with its disk, bring it back instead: then nothing is lost.',
   ];
 }
 
@@ -118,7 +114,7 @@ function describeLoss(
   { lineage, unfathomed, sources }: RankedSources,
 ): string {
   const { source, lost, unfit } = ranked;
-  if (unfit !== null) return 'not recommended';
+  if (unfit !== null) return `${isOfOtherLineage(source, lineage) ? 'ALL data' : '?'} (${unfit})`;
   if (isOfOtherLineage(source, lineage)) return `all data of lineage ${lineage}`;
   const isAnyDamaged = sources.some(
     ({ source: one }) => one.kind === 'survivor' && one.survivor.damage,
@@ -180,10 +176,13 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
       'first member.',
     ...(chosen.revision === null
       ? []
-      : [`Will be kept: all writes up to revision ${chosen.revision}.`]),
+      : [
+          `Will be kept: all writes up to revision ${chosen.revision}, copied into the new ` +
+            'cluster.',
+        ]),
     lossInWords(chosen, view),
     ...damageLines(report),
-    `Will be moved aside: the data on ${joinWithAnd([report.node.name, ...others])}.`,
+    `Will be moved aside: the original data on ${joinWithAnd([report.node.name, ...others])}.`,
     ...(others.length === 0
       ? []
       : [`Will join the new cluster, as a learner first: ${others.join(', ')}.`]),
@@ -206,19 +205,18 @@ function lossInWords(
       `${lineage === null ? 'its latest lineage' : `lineage ${lineage}`}.`
     );
   }
-  const known = lost === null ? null : `Will be discarded: ${formatRevisionRange(lost)}.`;
-  const others = ranked.unfathomed.filter(
-    (one) => source.kind === 'snapshot' || source.survivor.name !== one.name,
-  );
+  const unread = ranked.unfathomed
+    .map(({ name }) => name)
+    .filter((name) => source.kind === 'snapshot' || source.survivor.name !== name);
+  const holders = [...new Set([...unread, ...unreachableMembers(report)])];
+  const losses = lost === null ? [] : [formatRevisionRange(lost)];
+  if (holders.length > 0) {
+    const extent = unread.length > 0 ? 'ALL' : 'any';
+    losses.push(`${extent} writes that reached only ${joinWithAnd(holders)} (number unknown)`);
+  }
   const none =
-    damageLines(report).length > 0
-      ? 'Will be discarded: no writes from any readable source.'
-      : 'Will be discarded: no known writes.';
-  if (others.length === 0) return known ?? none;
-  const unknown =
-    'Will be discarded: ALL writes that exist only on ' +
-    `${joinWithAnd(others.map(({ name }) => name))}. Their number is unknown.`;
-  return known === null ? unknown : `${known}\n${unknown}`;
+    damageLines(report).length > 0 ? 'no writes from any readable source' : 'no known writes';
+  return `Will be discarded: ${losses.join(', and ') || none}.`;
 }
 
 function isOfOtherLineage(source: Source, lineage: string | null): boolean {

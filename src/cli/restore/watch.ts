@@ -6,6 +6,8 @@ import { stepsIn } from '../../backup/reports/restore-steps.ts';
 
 export interface Watched {
   readonly kind: OperatorRestoreRequest['kind'];
+  /** True if the source is this node's data instead of a backup. */
+  readonly isFromOwnData?: boolean;
   /** The cluster's lineage before the restore, or null if unknown. */
   readonly lineage: string | null;
   /** The number of the last step before the request. */
@@ -33,6 +35,15 @@ export interface RestoreWatchUpdate {
 }
 
 const goesOn: Verdict = { kind: 'goesOn' };
+
+/** The steps that read differently when no backup is involved. */
+const ownDataSteps: Readonly<Record<string, string>> = {
+  'restoringFromSnapshot.choosing': "Copying and verifying this node's data.",
+  'restoringFromSnapshot.fetchingAhead': "Copying and verifying this node's data.",
+  'restoringFromSnapshot.staging': 'Preparing the recovered data in a staging directory.',
+  'restoringFromSnapshot.installing':
+    'Moving the original data aside and installing the recovered data.',
+};
 
 /** A new etcd has no quorum at first, so a remedy suggested in other states may be unnecessary. */
 const operatorStates = /awaitingOperator|awaitingDisk|etcd\.obstructed|faltering/;
@@ -99,7 +110,10 @@ export class RestoreWatch {
   #noteStep(step: InspectedStep): readonly string[] {
     const { event, from, to, summary } = step;
     if (isRestoring(to)) this.#hasBegun = true;
-    const lines = stepsIn(enteredStates(from, to)).filter((line) => line !== this.#step);
+    const own = this.#watched.isFromOwnData ? ownDataSteps : {};
+    const lines = enteredStates(from, to)
+      .flatMap((state) => own[state] ?? stepsIn([state]))
+      .filter((line) => line !== this.#step);
     this.#step = lines.at(-1) ?? this.#step;
     const withdrawal = step.effects.find(({ id }) => id === 'withdrawProposal')?.reason;
     if (withdrawal) this.#fault = withdrawal.sentence.replace(/^.*? cannot be restored: /, '');

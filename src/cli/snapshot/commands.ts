@@ -173,7 +173,7 @@ export const snapshotCommands: readonly Command[] = [
     words: ['snapshot', 'diff'],
     summary: 'list the keys that differ between two points in time in the backup store',
     flags: { lineage, ...store, ...readingKeys, ...nodeSelectionFlags, json },
-    argument: { name: 'MOMENT MOMENT', count: 2 },
+    argument: { name: 'POINT POINT', count: 2 },
     examples: [
       { does: 'Compare two revisions', line: 'e2d snapshot diff 120345 120400' },
       { does: 'Compare one hour ago with ten minutes ago', line: 'e2d snapshot diff 1h 10m' },
@@ -186,7 +186,7 @@ export const snapshotCommands: readonly Command[] = [
     flags: {
       at: option(moment, {
         help: 'point in time to read: a revision, a timestamp, or an age such as 10m',
-        defaultNote: 'the last time the key existed',
+        defaultNote: "the key's last value, even if it was deleted",
       }),
       output: option(file, { help: 'write the value to this new file' }),
       put: option(toggle, { help: 'write the key to the running cluster, unless it exists there' }),
@@ -303,7 +303,7 @@ export const snapshotCommands: readonly Command[] = [
         defaultNote: 'random',
       }),
       lineage: option(text, {
-        help: 'lineage whose later writes to discard, if other members may have them',
+        help: 'current lineage ID; confirms discarding newer writes on other members',
       }),
       yes: option(toggle, {
         help: 'skip the confirmation; requires --lineage if other members may have newer data',

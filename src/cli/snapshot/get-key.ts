@@ -158,8 +158,14 @@ async function putBack(name: string, value: Buffer, { invocation, ...session }: 
 function noKey(name: string, at: Moment | null): E2dError {
   const when =
     at === null ? 'in the newest snapshot or in the change log' : 'at that point in time';
+  const log =
+    'Run "e2d snapshot log" to see when it existed, and pass that point in time with --at.';
+  const hint =
+    at?.kind === 'revision'
+      ? `If revision ${at.revision} deleted the key, use --at ${at.revision - 1}.`
+      : 'The backup can be a few seconds behind the cluster.';
   return new E2dError(`The key ${harmless(name)} was not found ${when}.`, {
     code: 'E2D_KEY_UNKNOWN',
-    remedy: 'Run "e2d snapshot log" to see when it existed, and pass that point in time with --at.',
+    remedy: at?.kind === 'time' ? log : `${hint} ${log}`,
   });
 }

@@ -22,7 +22,7 @@ export const time: Kind<GivenTime> = {
 /** A point in time as one argument: a revision, a timestamp or an age. */
 export const moment: Kind<GivenTime | { readonly revision: number }> = {
   allowed: 'a revision, a timestamp such as 2026-12-22T11:36:00Z, an age such as 10m, or now',
-  placeholder: 'MOMENT',
+  placeholder: 'POINT',
   parse(given) {
     if (given === 'now' || given === 'latest') return { agoMs: 0 };
     return /^\d{1,15}$/.test(given) ? { revision: Number(given) } : time.parse(given);

@@ -63,7 +63,12 @@ export async function withBackupHistory(
 
 /** Returns a query whose refusal suggests a revision after `prefix`, such as `--at`. */
 export function queryFor(request: Moment & { from?: string }, past: Past, prefix: string): Query {
-  return { request, seeker: past.seeker, optionFor: ({ revision }) => `${prefix} ${revision}` };
+  return {
+    request,
+    seeker: past.seeker,
+    isReadOnly: true,
+    optionFor: ({ revision }) => `${prefix} ${revision}`,
+  };
 }
 
 /**

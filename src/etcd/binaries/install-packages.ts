@@ -79,7 +79,11 @@ async function machineSuites(): Promise<AptSuite[]> {
       .sort()
       .map((name) => readSources(join('/etc/apt/sources.list.d', name))),
   ]);
-  return suitesToAsk(sources.flat(), parseOsRelease(osRelease));
+  return suitesToAsk(sources.flat(), parseOsRelease(osRelease)).map((suite) => {
+    // A code name alone means nothing to most users.
+    const distribution = suite.sources[0]?.component === 'universe' ? 'Ubuntu' : 'Debian';
+    return { ...suite, name: `${distribution} ${suite.name}` };
+  });
 }
 
 async function readSources(path: string): Promise<AptSource[]> {

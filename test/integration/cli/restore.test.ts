@@ -194,7 +194,7 @@ describe('e2d restore', () => {
 
   test.each([
     ['no terminal and no confirmation flags', [], /confirmation without a terminal/, 2],
-    ['--yes alone', ['--yes'], /confirmation without a terminal/, 2],
+    ['--yes alone', ['--yes'], /--yes requires --lineage/, 2],
     [
       'a wrong lineage',
       ['--yes', '--lineage=l-9'],
@@ -212,7 +212,7 @@ describe('e2d restore', () => {
     const found = await e2d('restore', 'latest', '--dry-run', await store());
     expect(found).toMatchObject({ exit: 0, err: '' });
     expect(found.out).toContain('Safety snapshot: e2d first takes a new snapshot');
-    expect(found.out).toContain('revisions 4651 to 4752 (102)');
+    expect(found.out).toContain('revisions 4651 to 4752 (102 in total)');
     expect(node.orders).toEqual([]);
     node.position = null;
     const unsaid = await e2d('restore', 'latest', '--dry-run', await store());
@@ -318,7 +318,7 @@ describe('e2d recover', () => {
     node.status = lost();
     const found = await e2d('recover', '--dry-run', await store());
     expect(found).toMatchObject({ exit: 0 });
-    expect(found.out).toMatch(/Not recommended: .*data of m1 \(this node\) \(it has no data\)/);
+    expect(found.out).toMatch(/^data of m1 \(this node\) .*\(it has no data\)$/m);
     expect(found.out).toContain(`Recommended: ${record.id}`);
     expect(node.orders).toEqual([]);
   });

@@ -163,7 +163,9 @@ test('a damaged database in a cluster of one is replaced by the backup', async (
   expect(report?.waitingFor?.sentence).toContain('the database (member/snap/db) is damaged');
   expect((await node.run('recover', '--source', 'this-node', '--dry-run')).code).toBe(1);
   expect((await node.run('recover', '--dry-run')).code).toBe(0);
-  expect(await scenario.followStatus(nodes)).toMatch(/Will be discarded: revisions .* \(6\d\)/);
+  expect(await scenario.followStatus(nodes)).toMatch(
+    /Will be discarded: revisions .* \(6\d in total\)/,
+  );
   await scenario.expectHealthy(pairs);
   expect(await node.movedAside()).toHaveLength(1);
 

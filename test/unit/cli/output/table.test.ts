@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { table } from '../../../../src/cli/output/table.ts';
+import { narrowTo } from '../../../support/narrow-terminal.ts';
 
 const header = ['NAME', 'SIZE', 'ADDRESS'];
 const rows = [
@@ -14,6 +15,11 @@ test('a narrow terminal gets fewer columns, and never broken lines', () => {
   expect(told(32)[1]).toBe('n1    http://10.0.0.1:2379');
   expect(told(20)).toEqual(['NAME', 'n1', 'n2']);
   expect(told(3)).toEqual(['NAME', 'n1', 'n2']);
+});
+
+test('a terminal of unknown width gets every column', () => {
+  onTestFinished(narrowTo(0));
+  expect(table(header, rows, ['SIZE'])[0]).toBe('NAME  SIZE   ADDRESS');
 });
 
 test('a table can have more rows than the function argument limit', () => {

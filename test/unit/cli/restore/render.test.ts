@@ -54,7 +54,8 @@ describe('the rollback preview', () => {
       'restore test               passed, 2h ago',
       '',
       'Will be kept: the data as of revision 4650 (2026-11-21T07:00:00Z).',
-      'Will be discarded: revisions 4651 to 4711 (61) and all writes until the restore starts.',
+      'Will be discarded: revisions 4651 to 4711 (61 in total) and all writes until the ' +
+        'restore starts.',
     ]);
     expect(text).toContain('e2d first takes a new snapshot');
     expect(text).toContain('does not serve clients during the rollback');
@@ -78,10 +79,10 @@ describe('the rollback preview', () => {
     expect(text).toMatch(/^size .*\nrestore test +none$/m);
   });
 
-  test('omits the cluster column on a narrow terminal', () => {
+  test('keeps the cluster column on a narrow terminal', () => {
     onTestFinished(narrowTo(60));
     const [head] = renderRollback({ report: running, position: now, entry, nowMs }).split('\n');
-    expect(head).toMatch(/^ +SNAPSHOT 2026-/);
+    expect(head).toMatch(/^ +CLUSTER NOW +SNAPSHOT 2026-/);
   });
 
   test.each([
@@ -155,7 +156,7 @@ test('the revision in the name of a missing snapshot counts as discarded', () =>
   const parts = { report: surveying, position: null, entry, reached, nowMs };
   expect(discardedRangeOf(parts)).toEqual({ from: 4651, to: 4700 });
   expect(renderApproval(parts)).toContain(
-    'Will be discarded: at least revisions 4651 to 4700 (50)',
+    'Will be discarded: at least revisions 4651 to 4700 (50 in total)',
   );
   expect(revisionReached({ entries: [entry], unknown: [missed] }, 'l-2')).toBe(0);
 });
@@ -189,22 +190,19 @@ describe('the recovery sources of a cluster without quorum', () => {
   test('are listed with what each choice would lose', () => {
     expect(renderRecoverySources(view)).toBe(
       `Cluster cdf818194e3a8c32 (lineage l-1) has no quorum, as seen from this node.
-Remaining sources:
+Recommended: data of m1 (this node), the most complete known source.
 
 SOURCE                                    TERM  INDEX  REVISION  SIZE      AGE  TESTED  WOULD LOSE
 data of m1 (this node)                    4     5100   4711      25.0 MiB  now  -       no known writes
-data of m2                                4     5100   4700      25.0 MiB  now  -       revisions 4701 to 4711 (11)
-2026-11-21T07:00:00Z-000000004650-a1b2c3  3     5000   4650      7 B       3h   passed  revisions 4651 to 4711 (61)
-other                                     3     5000   4650      7 B       3h   never   not recommended
+data of m2                                4     5100   4700      25.0 MiB  now  -       revisions 4701 to 4711 (11 in total)
+2026-11-21T07:00:00Z-000000004650-a1b2c3  3     5000   4650      7 B       3h   passed  revisions 4651 to 4711 (61 in total)
+other                                     3     5000   4650      7 B       3h   never   ALL data (it belongs to lineage l-9)
 and 4 more snapshots in the backup store
-Not recommended: other (it belongs to lineage l-9).
 
-Unreachable: m3.
-Warning: unreachable members may still be serving clients behind a network partition.
-  Run "e2d status" there first. If they are, recovery creates a second writable cluster.
-Writes that reached only m3 will be lost. Their number is unknown.
-If a member can come back with its disk, bring it back instead: then nothing is lost.
-Recommended: data of m1 (this node), the most complete known source.
+Warning: m3 may still be serving clients behind a network partition.
+  Recovery would then create a second writable cluster. Check with "e2d status" there first.
+  If a member can come back with its disk, bring it back instead: then nothing is lost.
+
 `,
     );
   });
@@ -223,11 +221,10 @@ Recommended: data of m1 (this node), the most complete known source.
     expect(warns({ peers: [...running.peers, ...left] })).toBe(true);
   });
 
-  test('fit a narrow terminal, and still show what each choice would lose', () => {
+  test('keep every column on a narrow terminal', () => {
+    const wide = renderRecoverySources(view);
     onTestFinished(narrowTo(85));
-    const lines = renderRecoverySources(view).split('\n');
-    expect(lines[3]).toMatch(/^SOURCE +REVISION +AGE +WOULD LOSE$/);
-    expect(lines[6]).toMatch(/^2026-\S+ +4650 +3h +revisions 4651 to 4711 \(61\)$/);
+    expect(renderRecoverySources(view)).toBe(wide);
   });
 
   test('S15: show what a snapshot of the previous lineage lacks, and what was moved aside', () => {
@@ -267,14 +264,13 @@ Recommended: data of m1 (this node), the most complete known source.
     const inDoubt = { ...view, ranked: rankSources({ survivors: [m1, silent], ...left }) };
     const text = renderRecoverySources(inDoubt);
     expect(text).toContain('Recommended: none. The latest revision on m2 is unknown.\n');
-    expect(text).toContain('revisions 4651 to 4711 (61) or more\n');
+    expect(text).toContain('revisions 4651 to 4711 (61 in total) or more\n');
     expect(text).not.toContain('no known writes');
     const [first, second] = inDoubt.ranked.sources;
     if (first === undefined || second === undefined) throw new Error('there are sources');
-    const whatever =
-      'Will be discarded: ALL writes that exist only on m2. Their number is unknown.';
-    expect(renderIntent(first, inDoubt)).toContain(`up to revision 4711.\n${whatever}\n`);
-    expect(renderIntent(second, inDoubt)).toContain(`4651 to 4711 (61).\n${whatever}\n`);
+    const unknown = 'ALL writes that reached only m2 and m3 (number unknown).\n';
+    expect(renderIntent(first, inDoubt)).toContain(`Will be discarded: ${unknown}`);
+    expect(renderIntent(second, inDoubt)).toContain(`4651 to 4711 (61 in total), and ${unknown}`);
   });
 
   test('show what happens to the data of each survivor', () => {
@@ -282,8 +278,13 @@ Recommended: data of m1 (this node), the most complete known source.
     if (first === undefined || second === undefined) throw new Error('there are sources');
     const text = renderIntent(first, view);
     expect(text).toContain('rebuilt from data of m1 (this node), with m1 as its first member');
-    expect(text).toContain('Will be discarded: no known writes.');
-    expect(text).toContain('Will be moved aside: the data on m1 and m2.');
+    expect(text).toContain('all writes up to revision 4711, copied into the new cluster.');
+    expect(text).toContain('Will be discarded: any writes that reached only m3 (number unknown).');
+    const whole = { ...running, members: running.members.slice(0, 2) };
+    expect(renderIntent(first, { ...view, report: whole })).toContain(
+      'discarded: no known writes.',
+    );
+    expect(text).toContain('Will be moved aside: the original data on m1 and m2.');
     expect(text).toContain('is deleted after seven days');
     expect(text).toContain('Will join the new cluster, as a learner first: m2.');
     expect(renderIntent(second, view)).toContain('Will be discarded: revisions 4701 to 4711');
@@ -318,7 +319,7 @@ test('the receipt shows what was kept, what was discarded and where that is', ()
   };
   const text = renderReceipt(receipt, '/state/receipts/l1.json');
   expect(text).toContain('kept         s-1 (revision 800)\n');
-  expect(text).toContain('discarded    revisions 801 to 900 (100)\n');
+  expect(text).toContain('discarded    revisions 801 to 900 (100 in total)\n');
   expect(text).toContain('saved in snapshot s-9; later writes are only in the data that was moved');
   expect(text).toContain('new lineage  l1, cluster c1\n');
   expect(text).toContain('/data/member.20261121T100000Z.restored');

@@ -124,6 +124,16 @@ describe('a rollback', () => {
     ]);
   });
 
+  test("does not mention a backup if the source is this node's data", () => {
+    const run = running();
+    const { recent, node } = run.report();
+    const afterSeq = recent.at(-1)?.lastSeq ?? 0;
+    const watched = { kind: 'rebuild', lineage: 'l1', afterSeq, pid: node.pid } as const;
+    const watch = new RestoreWatch({ ...watched, isFromOwnData: true });
+    order(run).done('secureBeforeRestore', secured);
+    expect(news(run, watch).lines.at(-1)).toBe("Copying and verifying this node's data.");
+  });
+
   test('has failed when the node runs as before, and reports the cause', () => {
     const run = running();
     const watch = watchOf(run);

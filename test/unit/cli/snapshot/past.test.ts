@@ -97,6 +97,13 @@ describe('a time refers to the cluster’s state at that time, even after a roll
   test('and an unreachable point gets a remedy with this command’s flag', async () => {
     const { err } = await ask('get-key', 'a', '--at', '5000');
     expect(err).toContain('Use --at 13 or');
+    expect(err).toContain('Cannot read the data at revision 5000: ');
+    expect(err).toContain('A restore between them made the revision number jump.');
+  });
+
+  test('and the revision of a deletion gets a remedy with the revision before it', async () => {
+    const { err } = await ask('get-key', 'a', '--at', '13');
+    expect(err).toContain('If revision 13 deleted the key, use --at 12.');
   });
 });
 
@@ -126,7 +133,7 @@ test('diff compares two points in chronological order', async () => {
   expect(await ask('diff', '13', '12')).toEqual(answer);
   expect(await ask('diff', at(16), at(12))).toEqual(answer);
   const { err } = await ask('diff', '15s');
-  expect(err).toContain('takes MOMENT MOMENT, but got 1');
+  expect(err).toContain('takes POINT POINT, but got 1');
 });
 
 test('in a shared store, a cluster is selected by its lineage or by a snapshot', async () => {
