@@ -2,7 +2,7 @@
 import { TestCluster } from '../test/support/cluster.ts';
 import type { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { alternate, printTable, runsOf } from './compare.ts';
+import { measureAlternately, parseRuns, printTable } from './compare.ts';
 import { PlainCluster } from './plain-cluster.ts';
 import { e2dTuningFlags } from './tuning.ts';
 
@@ -31,7 +31,7 @@ async function secondsUntilReadable(cluster: Startable): Promise<number> {
 }
 
 const flags = await e2dTuningFlags();
-const figures = await alternate(runsOf(process.argv, 15), {
+const measurements = await measureAlternately(parseRuns(process.argv, 15), {
   e2d: () => secondsUntilReadable(new TestCluster({ size: 3, defaultTimeouts: true })),
   reference: () => secondsUntilReadable(new PlainCluster(3, flags)),
 });
@@ -39,7 +39,7 @@ printTable([
   {
     measure: '3 empty nodes until all answer',
     unit: 's',
-    ...figures,
+    ...measurements,
     goal: 'at most 1.3 times',
     met: (e2d, reference) => e2d <= 1.3 * reference,
   },

@@ -8,7 +8,7 @@ import { Etcd3 } from 'etcd3';
 import { TestCluster } from '../test/support/cluster.ts';
 import { fileTestStore } from '../test/support/shelf.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { printTable, type Row, runsOf } from './compare.ts';
+import { parseRuns, printTable, type Row } from './compare.ts';
 import { cpuSeconds, residentMb } from './process-use.ts';
 
 const windowSeconds = 20;
@@ -16,7 +16,7 @@ const keysPerSecond = 10_000;
 const keysPerRequest = 100;
 const value = Buffer.alloc(100, 'v');
 
-const windows = runsOf(process.argv, 3);
+const windows = parseRuns(process.argv, 3);
 const { folder, shelf, remove } = fileTestStore();
 const cluster = new TestCluster({ size: 1, defaultTimeouts: true, flags: shelf.access });
 const node = cluster.node(0);
@@ -52,23 +52,23 @@ async function measure(name: string): Promise<Row[]> {
     const rate = Math.round((windowSeconds * keysPerSecond) / seconds);
     console.error(`${name}, window ${window + 1} of ${windows}: ${rate} keys a second`);
   }
-  const beside = (pairs: readonly number[][]) => ({
+  const toSides = (pairs: readonly number[][]) => ({
     e2d: pairs.map(([e2d = 0]) => e2d),
     reference: pairs.map(([, etcd = 0]) => etcd),
   });
-  const of = `of e2d at ${keysPerSecond} writes a second, ${name} (reference: its etcd)`;
+  const subject = `of e2d at ${keysPerSecond} writes a second, ${name} (reference: its etcd)`;
   return [
     {
-      measure: `CPU ${of}`,
+      measure: `CPU ${subject}`,
       unit: '% of one core',
-      ...beside(cpu),
+      ...toSides(cpu),
       goal: 'less than a core',
       met: (e2d) => e2d < 100,
     },
     {
-      measure: `resident memory ${of}`,
+      measure: `resident memory ${subject}`,
       unit: 'MB',
-      ...beside(memory),
+      ...toSides(memory),
       goal: 'at most 256 MB',
       met: (e2d) => e2d <= 256,
     },
@@ -77,13 +77,13 @@ async function measure(name: string): Promise<Row[]> {
 
 /** Writes for one window, and returns the elapsed seconds. */
 async function write(): Promise<number> {
-  const begunMs = performance.now();
+  const startedAtMs = performance.now();
   for (let done = 0; done < windowSeconds * keysPerSecond; done += keysPerRequest) {
-    await pause(Math.max(0, begunMs + (1_000 * done) / keysPerSecond - performance.now()));
+    await pause(Math.max(0, startedAtMs + (1_000 * done) / keysPerSecond - performance.now()));
     const success = Array.from({ length: keysPerRequest }, (_, at) => ({
       request_put: { key: Buffer.from(`/bench/${(done + at) % keysPerSecond}`), value },
     }));
     await client.kv.txn({ compare: [], success, failure: [] });
   }
-  return (performance.now() - begunMs) / 1_000;
+  return (performance.now() - startedAtMs) / 1_000;
 }

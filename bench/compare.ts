@@ -1,7 +1,7 @@
 /** Runs one side of a comparison once, and resolves to the measured value. */
 export type Measurement = () => Promise<number>;
 
-export interface Sides {
+export interface SideSamples {
   readonly e2d: readonly number[];
   readonly reference: readonly number[];
 }
@@ -18,7 +18,7 @@ export interface Row {
 }
 
 /** Returns the value of `--runs N`, or the default. */
-export function runsOf(argv: readonly string[], fallback: number): number {
+export function parseRuns(argv: readonly string[], fallback: number): number {
   const index = argv.indexOf('--runs');
   const runs = index < 0 ? fallback : Number(argv[index + 1]);
   if (!Number.isInteger(runs) || runs < 1) throw new Error('--runs must be a positive integer');
@@ -26,7 +26,7 @@ export function runsOf(argv: readonly string[], fallback: number): number {
 }
 
 /** Returns the value of `--megabytes N`, or the default. */
-export function megabytesOf<T>(argv: readonly string[], fallback: T): number | T {
+export function parseMegabytes<T>(argv: readonly string[], fallback: T): number | T {
   const index = argv.indexOf('--megabytes');
   return index < 0 ? fallback : Number(argv[index + 1]);
 }
@@ -35,7 +35,7 @@ export function megabytesOf<T>(argv: readonly string[], fallback: T): number | T
  * Measures both sides in turn, and swaps their order in each run. Background load and leftovers of
  * the previous run then affect both sides equally.
  */
-export async function alternate(
+export async function measureAlternately(
   runs: number,
   measure: {
     readonly e2d: Measurement;
@@ -43,24 +43,24 @@ export async function alternate(
     /** Runs before each side and is not measured. */
     readonly before?: () => Promise<void>;
   },
-): Promise<Sides> {
+): Promise<SideSamples> {
   // Clusters stop their processes in exit handlers, which an unhandled signal would skip.
   process.once('SIGINT', () => process.exit(130));
-  const figures = { e2d: [] as number[], reference: [] as number[] };
+  const samples = { e2d: [] as number[], reference: [] as number[] };
   for (let run = 0; run < runs; run += 1) {
     const sides = ['e2d', 'reference'] as const;
     for (const side of run % 2 === 0 ? sides : sides.toReversed()) {
       await measure.before?.();
-      const figure = await measure[side]();
-      figures[side].push(figure);
-      console.error(`run ${run + 1} of ${runs}, ${side}: ${figure.toFixed(3)}`);
+      const sample = await measure[side]();
+      samples[side].push(sample);
+      console.error(`run ${run + 1} of ${runs}, ${side}: ${sample.toFixed(3)}`);
     }
   }
-  return figures;
+  return samples;
 }
 
-export function median(figures: readonly number[]): number {
-  const sorted = [...figures].sort((a, b) => a - b);
+export function median(samples: readonly number[]): number {
+  const sorted = [...samples].sort((a, b) => a - b);
   const middle = Math.floor(sorted.length / 2);
   const upper = sorted[middle] ?? Number.NaN;
   return sorted.length % 2 === 1 ? upper : (upper + (sorted[middle - 1] ?? Number.NaN)) / 2;
@@ -73,8 +73,8 @@ export function printTable(rows: readonly Row[]): void {
     const reference = row.reference === null ? Number.NaN : median(row.reference);
     const cells = [
       `${row.measure}, ${row.unit}`,
-      spread(row.e2d),
-      row.reference === null ? '' : spread(row.reference),
+      formatSummary(row.e2d),
+      row.reference === null ? '' : formatSummary(row.reference),
       row.reference === null ? '' : (e2d / reference).toFixed(2),
       row.goal,
       row.met(e2d, reference) ? 'yes' : 'NO',
@@ -86,8 +86,9 @@ export function printTable(rows: readonly Row[]): void {
   console.log(lines.join('\n'));
 }
 
-function spread(figures: readonly number[]): string {
-  const show = (figure: number) => (figure < 100 ? figure.toPrecision(3) : figure.toFixed(0));
-  const range = `${show(Math.min(...figures))} to ${show(Math.max(...figures))}`;
-  return `${show(median(figures))} (${range}, ${figures.length})`;
+function formatSummary(samples: readonly number[]): string {
+  const formatValue = (sample: number) =>
+    sample < 100 ? sample.toPrecision(3) : sample.toFixed(0);
+  const range = `${formatValue(Math.min(...samples))} to ${formatValue(Math.max(...samples))}`;
+  return `${formatValue(median(samples))} (${range}, ${samples.length})`;
 }

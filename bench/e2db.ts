@@ -5,7 +5,13 @@
 import { Etcd3, type IOptions } from 'etcd3';
 import type { Database } from '../src/e2db/index.ts';
 import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
-import { alternate, type Measurement, printTable, type Row, runsOf } from './compare.ts';
+import {
+  type Measurement,
+  measureAlternately,
+  parseRuns,
+  printTable,
+  type Row,
+} from './compare.ts';
 
 const rows = 10_000;
 const clients = 16;
@@ -32,7 +38,7 @@ const keyOf = (at: number) => `k${String(at).padStart(6, '0')}`;
 const personOf = (id: string) => ({ id, name: `name of ${id}`, team: `team ${id.slice(-3)}` });
 
 /** Calls `work` `count` times from concurrent clients, and returns the elapsed milliseconds. */
-async function timed(count: number, work: (at: number) => Promise<unknown>): Promise<number> {
+async function measureMs(count: number, work: (at: number) => Promise<unknown>): Promise<number> {
   const startedAt = performance.now();
   let next = 0;
   const client = async () => {
@@ -46,13 +52,13 @@ async function timed(count: number, work: (at: number) => Promise<unknown>): Pro
 }
 
 let inserted = 0;
-const fresh = () => {
+const newPerson = () => {
   inserted += 1;
   return personOf(`new${inserted}`);
 };
 
 /** A careful insert without e2db, for one table with two indexes. */
-async function insertByHand(row: ReturnType<typeof personOf>): Promise<void> {
+async function insertWithEtcd3(row: ReturnType<typeof personOf>): Promise<void> {
   const keys = [`hand/row/${row.id}`, `hand/name/${row.name}`];
   const { succeeded } = await keys
     .reduce(
@@ -68,12 +74,12 @@ async function insertByHand(row: ReturnType<typeof personOf>): Promise<void> {
   if (!succeeded) throw new Error(`${row.id} already exists`);
 }
 
-async function getByHand(id: string): Promise<unknown> {
+async function getWithEtcd3(id: string): Promise<unknown> {
   const value = await etcd.get(`hand/row/${id}`).string();
   return value === null ? undefined : JSON.parse(value);
 }
 
-async function scanByHand(): Promise<number> {
+async function scanWithEtcd3(): Promise<number> {
   let count = 0;
   for (let from = 'hand/row/'; ; ) {
     const page = await etcd.getAll().inRange({ start: from, end: 'hand/row0' }).limit(1_000).exec();
@@ -96,21 +102,21 @@ async function fanOut(
   write: (at: number) => Promise<unknown>,
 ): Promise<number> {
   const changes = 50;
-  let left = watchers * changes;
+  let remaining = watchers * changes;
   let done = () => {};
   const all = new Promise<void>((resolve) => {
     done = resolve;
   });
   const onChange = () => {
-    left -= 1;
-    if (left === 0) done();
+    remaining -= 1;
+    if (remaining === 0) done();
   };
-  const ends = await Promise.all(Array.from({ length: watchers }, () => watch(onChange)));
+  const unsubscribers = await Promise.all(Array.from({ length: watchers }, () => watch(onChange)));
   const startedAt = performance.now();
   for (let at = 0; at < changes; at += 1) await write(at);
   await all;
   const tookMs = performance.now() - startedAt;
-  await Promise.all(ends.map((end) => end()));
+  await Promise.all(unsubscribers.map((end) => end()));
   return tookMs;
 }
 
@@ -124,7 +130,7 @@ async function watchTable(onChange: () => void): Promise<() => void> {
   });
 }
 
-async function watchByHand(onChange: () => void): Promise<() => Promise<void>> {
+async function watchWithEtcd3(onChange: () => void): Promise<() => Promise<void>> {
   const watcher = await etcd.watch().prefix('hand/row/').withPreviousKV().create();
   watcher.on('put', ({ value }) => JSON.parse(value.toString()).id === 'watched' && onChange());
   return () => watcher.cancel();
@@ -133,29 +139,29 @@ async function watchByHand(onChange: () => void): Promise<() => Promise<void>> {
 const measures: readonly (readonly [string, Measurement, Measurement])[] = [
   [
     `${calls} inserts by ${clients} clients`,
-    () => timed(calls, () => db.people.insert(fresh())),
-    () => timed(calls, () => insertByHand(fresh())),
+    () => measureMs(calls, () => db.people.insert(newPerson())),
+    () => measureMs(calls, () => insertWithEtcd3(newPerson())),
   ],
   [
     `${calls} rows by key`,
-    () => timed(calls, (at) => db.people.get(keyOf(at))),
-    () => timed(calls, (at) => getByHand(keyOf(at))),
+    () => measureMs(calls, (at) => db.people.get(keyOf(at))),
+    () => measureMs(calls, (at) => getWithEtcd3(keyOf(at))),
   ],
   [
     `${calls} rows by a unique index`,
-    () => timed(calls, (at) => db.people.find({ name: personOf(keyOf(at)).name }).first()),
+    () => measureMs(calls, (at) => db.people.find({ name: personOf(keyOf(at)).name }).first()),
     () =>
-      timed(calls, async (at) => {
+      measureMs(calls, async (at) => {
         const id = await etcd.get(`hand/name/${personOf(keyOf(at)).name}`).string();
-        return getByHand(id ?? '');
+        return getWithEtcd3(id ?? '');
       }),
   ],
-  [`a scan of ${rows} rows`, () => timed(1, () => scan(db)), () => timed(1, scanByHand)],
+  [`a scan of ${rows} rows`, () => measureMs(1, () => scan(db)), () => measureMs(1, scanWithEtcd3)],
   [
     `50 changes to ${watchers} watchers`,
     () => fanOut(watchTable, (at) => db.people.upsert({ ...personOf('watched'), team: `${at}` })),
     () =>
-      fanOut(watchByHand, async (at) => {
+      fanOut(watchWithEtcd3, async (at) => {
         const row = { ...personOf('watched'), at };
         await etcd.put('hand/row/watched').value(JSON.stringify(row));
       }),
@@ -165,12 +171,12 @@ const measures: readonly (readonly [string, Measurement, Measurement])[] = [
 try {
   const all = Array.from({ length: rows }, (_, at) => personOf(keyOf(at)));
   await db.people.insertMany(all);
-  await timed(rows, (at) => insertByHand(all[at - 1] ?? personOf('x')));
+  await measureMs(rows, (at) => insertWithEtcd3(all[at - 1] ?? personOf('x')));
   const table: Row[] = [];
   for (const [measure, e2d, reference] of measures) {
     await e2d();
     await reference();
-    const sides = await alternate(runsOf(process.argv, 5), { e2d, reference });
+    const sides = await measureAlternately(parseRuns(process.argv, 5), { e2d, reference });
     const met = (one: number, other: number) => one <= 1.25 * other;
     table.push({ measure, unit: 'ms', ...sides, goal: 'at most 1.25 times', met });
   }

@@ -31,13 +31,13 @@ export async function withDatabase<T>(
 /** Writes incompressible values, several at a time. */
 export async function fill(url: string, megabytes: number): Promise<void> {
   const client = new Etcd3({ hosts: url });
-  const answers = () => client.get('/fill').then(() => true);
-  await waitUntil(answers, { what: `${url} answers`, withinMs: 30_000 });
-  const chance = randomBytes(megabyte);
+  const isReachable = () => client.get('/fill').then(() => true);
+  await waitUntil(isReachable, { what: `${url} answers`, withinMs: 30_000 });
+  const randomData = randomBytes(megabyte);
   let next = 0;
   const writer = async () => {
     for (let key = next++; key < megabytes; key = next++) {
-      const value = Buffer.from(chance);
+      const value = Buffer.from(randomData);
       value.writeUInt32LE(key);
       await client.put(`/fill/${key}`).value(value);
     }

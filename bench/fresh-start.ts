@@ -12,7 +12,7 @@ import { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { LoopbackBlock } from '../test/support/loopback.ts';
 import { childEnvironment } from '../test/support/test-node.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { alternate, printTable, runsOf } from './compare.ts';
+import { measureAlternately, parseRuns, printTable } from './compare.ts';
 
 /** Unlike a test node, npm may need an extra CA to reach its registry. */
 const npmEnvironment = {
@@ -24,16 +24,16 @@ const run = promisify(execFile);
 const root = resolve(import.meta.dirname, '..');
 const hosts = new LoopbackBlock();
 
-async function secondsInClone(act: (clone: string) => Promise<unknown>): Promise<number> {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-clone-'));
+async function secondsInClone(action: (clone: string) => Promise<unknown>): Promise<number> {
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-clone-'));
   try {
-    const clone = join(folder, 'e2d');
+    const clone = join(directory, 'e2d');
     await run('git', ['clone', '--quiet', root, clone]);
     const startedAt = performance.now();
-    await act(clone);
+    await action(clone);
     return (performance.now() - startedAt) / 1_000;
   } finally {
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
@@ -47,11 +47,11 @@ async function startUntilServed(clone: string): Promise<void> {
     // A separate process group lets npm and its children be killed together.
     detached: true,
   });
-  const end = () => {
+  const killAll = () => {
     if (npm.pid !== undefined) signal(-npm.pid, 'SIGKILL');
     killAllIn(clone);
   };
-  process.once('exit', end);
+  process.once('exit', killAll);
   try {
     await waitUntil(() => gateway.readLinearizably().then(() => true), {
       what: 'the etcd of `npm start` answers',
@@ -59,8 +59,8 @@ async function startUntilServed(clone: string): Promise<void> {
     });
   } finally {
     gateway.close();
-    process.off('exit', end);
-    end();
+    process.off('exit', killAll);
+    killAll();
   }
 }
 
@@ -68,7 +68,7 @@ const install = () =>
   secondsInClone((clone) => run('npm', ['run', 'setup'], { cwd: clone, env: npmEnvironment }));
 
 await install();
-const figures = await alternate(runsOf(process.argv, 3), {
+const measurements = await measureAlternately(parseRuns(process.argv, 3), {
   e2d: () => secondsInClone(startUntilServed),
   reference: install,
 });
@@ -76,7 +76,7 @@ printTable([
   {
     measure: '`npm start` on a fresh clone until etcd answers (reference: `npm ci`)',
     unit: 's',
-    ...figures,
+    ...measurements,
     goal: 'at most 25 s',
     met: (e2d) => e2d <= 25,
   },

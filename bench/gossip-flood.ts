@@ -3,12 +3,17 @@
  * packet loss and event loop delay.
  */
 import { type Flood, FloodedPool, type PoolHealth } from '../test/support/flooded-pool.ts';
-import { median, runsOf } from './compare.ts';
+import { median, parseRuns } from './compare.ts';
 
-const runs = runsOf(process.argv, 3);
+const runs = parseRuns(process.argv, 3);
 const watchMs = 8_000;
 const kinds: readonly Flood[] = ['none', 'packets', 'largePackets', 'streams'];
-const seen: Record<Flood, PoolHealth[]> = { none: [], packets: [], largePackets: [], streams: [] };
+const results: Record<Flood, PoolHealth[]> = {
+  none: [],
+  packets: [],
+  largePackets: [],
+  streams: [],
+};
 
 for (let run = 0; run < runs; run += 1) {
   for (const kind of kinds) {
@@ -16,7 +21,7 @@ for (let run = 0; run < runs; run += 1) {
     try {
       await pool.start();
       const health = await pool.watch(kind, watchMs);
-      seen[kind].push(health);
+      results[kind].push(health);
       console.error(`run ${run + 1} of ${runs}, ${kind}: ${JSON.stringify(health)}`);
     } finally {
       await pool.stop();
@@ -24,7 +29,7 @@ for (let run = 0; run < runs; run += 1) {
   }
 }
 
-const figures: readonly [string, (health: PoolHealth) => number][] = [
+const metrics: readonly [string, (health: PoolHealth) => number][] = [
   ['pings answered within 500 ms, %', ({ answeredShare }) => answeredShare * 100],
   ['round trip, median, ms', ({ roundTripP50Ms }) => roundTripP50Ms],
   ['round trip, p99, ms', ({ roundTripP99Ms }) => roundTripP99Ms],
@@ -34,9 +39,9 @@ const figures: readonly [string, (health: PoolHealth) => number][] = [
 ];
 console.log('| measure | no flood | packets | large packets | streams |');
 console.log('| --- | --- | --- | --- | --- |');
-for (const [measure, figureOf] of figures) {
-  const [none = 0, ...flooded] = kinds.map((kind) => median(seen[kind].map(figureOf)));
-  const ratio = (figure: number) => (none === 0 ? '' : ` (${(figure / none).toFixed(2)})`);
-  const cells = flooded.map((figure) => `${figure.toFixed(2)}${ratio(figure)}`);
+for (const [measure, readMetric] of metrics) {
+  const [none = 0, ...flooded] = kinds.map((kind) => median(results[kind].map(readMetric)));
+  const ratio = (value: number) => (none === 0 ? '' : ` (${(value / none).toFixed(2)})`);
+  const cells = flooded.map((value) => `${value.toFixed(2)}${ratio(value)}`);
   console.log(`| ${measure} | ${[none.toFixed(2), ...cells].join(' | ')} |`);
 }

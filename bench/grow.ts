@@ -1,13 +1,19 @@
 /** Measures growing a single-node cluster with 100 MB to 3 healthy voters. */
 import { TestCluster } from '../test/support/cluster.ts';
 import { runE2d } from '../test/support/test-node.ts';
-import { alternate, type Measurement, megabytesOf, printTable, runsOf } from './compare.ts';
+import {
+  type Measurement,
+  measureAlternately,
+  parseMegabytes,
+  parseRuns,
+  printTable,
+} from './compare.ts';
 import { fill } from './filled-etcd.ts';
 import { growByScript, initialClusterOf, PlainCluster } from './plain-cluster.ts';
 import { e2dTuningFlags } from './tuning.ts';
 
 const tuning = await e2dTuningFlags();
-const megabytes = megabytesOf(process.argv, 100);
+const megabytes = parseMegabytes(process.argv, 100);
 
 /** The other nodes are already running as standbys. Timing starts at the resize request. */
 const e2d: Measurement = async () => {
@@ -21,8 +27,8 @@ const e2d: Measurement = async () => {
     for (const node of others) node.start();
     await Promise.all(others.map((node) => node.isInState(/deciding/)));
     const startedAt = performance.now();
-    const order = ['--size', '3', '--yes', '--data-dir', first.dataDir];
-    await runE2d('cluster', 'set', ...order);
+    const args = ['--size', '3', '--yes', '--data-dir', first.dataDir];
+    await runE2d('cluster', 'set', ...args);
     await cluster.isHealthy();
     return (performance.now() - startedAt) / 1_000;
   } finally {
@@ -50,8 +56,8 @@ printTable([
   {
     measure: `one node with ${megabytes} MB grows to 3 healthy voters`,
     unit: 's',
-    ...(await alternate(runsOf(process.argv, 5), { e2d, reference })),
+    ...(await measureAlternately(parseRuns(process.argv, 5), { e2d, reference })),
     goal: 'at most 1.3 times',
-    met: (ours, other) => ours <= 1.3 * other,
+    met: (e2dSeconds, other) => e2dSeconds <= 1.3 * other,
   },
 ]);

@@ -7,11 +7,11 @@ import { copyFile, mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
-import { readChain } from '../src/backup/chain/read-chain.ts';
+import { readChangeLog } from '../src/backup/chain/read-chain.ts';
 import { RunningHash } from '../src/backup/chain/running-hash.ts';
 import { SegmentWriter } from '../src/backup/chain/segment-writer.ts';
 import { storeSegment } from '../src/backup/chain/store-segment.ts';
-import { listChain } from '../src/backup/chain/stored-chain.ts';
+import { listChangeLog } from '../src/backup/chain/stored-chain.ts';
 import { replayChanges } from '../src/backup/restore/offline/replay-changes.ts';
 import { openFileStore } from '../src/backup/store/file-store.ts';
 import { watchAllKeys } from '../src/etcd/client/watch-stream.ts';
@@ -21,16 +21,16 @@ import { binaries } from '../test/integration/restore/offline/snapshots.ts';
 import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
 import { buildRecord } from '../test/unit/backup/catalogue/build-entries.ts';
 
-const given = process.argv.indexOf('--keys');
-const keys = given < 0 ? 1_000_000 : Number(process.argv[given + 1]);
+const flagIndex = process.argv.indexOf('--keys');
+const keys = flagIndex < 0 ? 1_000_000 : Number(process.argv[flagIndex + 1]);
 const prefix = '/registry/events/default/event-';
 const perTransaction = 5_000;
 const { signal } = new AbortController();
 
-const folder = await mkdtemp(join(tmpdir(), 'e2d-bench-large-'));
-const snapshot = join(folder, 'snapshot.db');
-await mkdir(join(folder, 'store'));
-const { objects } = openFileStore(join(folder, 'store'));
+const directory = await mkdtemp(join(tmpdir(), 'e2d-bench-large-'));
+const snapshot = join(directory, 'snapshot.db');
+await mkdir(join(directory, 'store'));
+const { objects } = openFileStore(join(directory, 'store'));
 const cluster = await startEtcdCluster(1, [`--max-txn-ops=${perTransaction}`]);
 const { clientUrl } = cluster.member(0);
 try {
@@ -44,22 +44,23 @@ try {
     await storeSegment(objects, { ...segment, start, key: null }, { signal });
   });
   await cluster.stop();
-  const chain = await listChain(objects, record, { keys: [], signal });
-  const methods = { WAL: binaries, API: await asPreRelease(binaries, folder) };
+  const chain = await listChangeLog(objects, record, { keys: [], signal });
+  const methods = { WAL: binaries, API: await asPreRelease(binaries, directory) };
   for (const [method, binaries] of Object.entries(methods)) {
-    const file = join(folder, 'replayed.db');
+    const file = join(directory, 'replayed.db');
     await copyFile(snapshot, file);
     await measure(`replay through the ${method}`, async () => {
-      const changes = readChain(objects, chain, { signal });
-      const parts = { file, changes, workDir: folder, binaries, signal };
-      const reached = await replayChanges({ ...parts, integrity: 'trailer' });
-      if (reached !== start.revision + 2) throw new Error(`the replay ended at ${reached}`);
+      const changes = readChangeLog(objects, chain, { signal });
+      const parts = { file, changes, workDir: directory, binaries, signal };
+      const finalRevision = await replayChanges({ ...parts, integrity: 'trailer' });
+      if (finalRevision !== start.revision + 2)
+        throw new Error(`the replay ended at ${finalRevision}`);
     });
   }
 } finally {
   objects.close();
   await cluster.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 }
 
 async function fill(): Promise<void> {
@@ -91,7 +92,7 @@ function etcdctl(...args: readonly string[]): void {
 
 async function recordTwoRevisions(start: Parameters<typeof RunningHash.from>[0]) {
   const hash = RunningHash.from(start, null);
-  const writer = await SegmentWriter.create(join(folder, 'segment'), start, hash);
+  const writer = await SegmentWriter.create(join(directory, 'segment'), start, hash);
   const seen = { fromMs: 0, toMs: 0 };
   for await (const { events } of watchAllKeys(clientUrl, { from: start.revision + 1, signal })) {
     for (const { revision, event } of events) {
@@ -103,9 +104,9 @@ async function recordTwoRevisions(start: Parameters<typeof RunningHash.from>[0])
 }
 
 async function measure(what: string, work: () => Promise<void>): Promise<void> {
-  const begunMs = performance.now();
+  const startedAtMs = performance.now();
   await work();
-  const seconds = ((performance.now() - begunMs) / 1_000).toFixed(1);
+  const seconds = ((performance.now() - startedAtMs) / 1_000).toFixed(1);
   const peak = Math.round(process.resourceUsage().maxRSS / 1024);
   console.log(`${what}: ${seconds} s, peak memory of this process so far ${peak} MiB`);
 }

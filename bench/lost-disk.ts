@@ -6,23 +6,29 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { TestCluster } from '../test/support/cluster.ts';
 import { healthyView } from '../test/support/healthy-view.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { alternate, type Measurement, printTable, type Row, runsOf } from './compare.ts';
+import {
+  type Measurement,
+  measureAlternately,
+  parseRuns,
+  printTable,
+  type Row,
+} from './compare.ts';
 import { PlainCluster, type PlainMember, replaceByScript } from './plain-cluster.ts';
-import { type Role, roleHolder } from './roles.ts';
+import { findNodeWithRole, type Role } from './roles.ts';
 import { e2dTuningFlags } from './tuning.ts';
 
 /** etcd rejects membership changes until all members have been connected for 5 s. */
-const settlingMs = 6_000;
+const warmUpMs = 6_000;
 
 const flags = await e2dTuningFlags();
-const runs = runsOf(process.argv, 7);
+const runs = parseRuns(process.argv, 7);
 
 /** Timing starts at the restart on the empty disk, right after the kill and the disk loss. */
 function e2dMeasurement(cluster: TestCluster, role: Role): Measurement {
   return async () => {
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    await pause(settlingMs);
-    const lost = await roleHolder(cluster.nodes, role);
+    await pause(warmUpMs);
+    const lost = await findNodeWithRole(cluster.nodes, role);
     await lost.killBoth();
     await lost.loseDisk();
     const startedAt = performance.now();
@@ -39,8 +45,8 @@ function e2dMeasurement(cluster: TestCluster, role: Role): Measurement {
 
 function referenceMeasurement(cluster: PlainCluster, role: Role): Measurement {
   return async () => {
-    await pause(settlingMs);
-    const lost: PlainMember = await roleHolder(cluster.nodes, role);
+    await pause(warmUpMs);
+    const lost: PlainMember = await findNodeWithRole(cluster.nodes, role);
     await lost.kill();
     lost.loseDisk();
     const startedAt = performance.now();
@@ -61,14 +67,14 @@ async function compare(role: Role): Promise<Row> {
   try {
     await cluster.startHealthy();
     await reference.startHealthy();
-    const figures = await alternate(runs, {
+    const measurements = await measureAlternately(runs, {
       e2d: e2dMeasurement(cluster, role),
       reference: referenceMeasurement(reference, role),
     });
     return {
       measure: `the ${role} of 3 loses its disk, until 3 healthy voters`,
       unit: 's',
-      ...figures,
+      ...measurements,
       goal: 'at most 1 s more',
       met: (e2d, other) => e2d <= other + 1,
     };
@@ -78,8 +84,11 @@ async function compare(role: Role): Promise<Row> {
   }
 }
 
-const only = process.argv.find((argument) => argument === 'follower' || argument === 'leader');
-const roles: readonly Role[] = only === undefined ? ['follower', 'leader'] : [only as Role];
+const selectedRole = process.argv.find(
+  (argument) => argument === 'follower' || argument === 'leader',
+);
+const roles: readonly Role[] =
+  selectedRole === undefined ? ['follower', 'leader'] : [selectedRole as Role];
 const rows: Row[] = [];
 for (const role of roles) rows.push(await compare(role));
 printTable(rows);

@@ -8,7 +8,7 @@ import { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { type HealthyView, healthyView } from '../test/support/healthy-view.ts';
 import { LoopbackBlock } from '../test/support/loopback.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { roleHolder } from './roles.ts';
+import { findNodeWithRole } from './roles.ts';
 
 const run = promisify(execFile);
 
@@ -23,14 +23,14 @@ export class PlainMember {
   readonly host: string;
   readonly name: string;
   readonly gateway: EtcdGateway;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #flags: readonly string[];
   #etcd: ChildProcess | null = null;
 
   constructor(options: { host: string; name: string; folder: string; flags: readonly string[] }) {
     this.host = options.host;
     this.name = options.name;
-    this.#folder = options.folder;
+    this.#directory = options.folder;
     this.#flags = options.flags;
     this.gateway = new EtcdGateway(`${options.host}:2379`);
   }
@@ -46,13 +46,13 @@ export class PlainMember {
 
   /** `binDir` selects another etcd binary than the default one. */
   start(join: Join, moreFlags: readonly string[] = [], binDir?: string): void {
-    mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
-    const log = openSync(`${this.#folder}.log`, 'a');
+    mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
+    const log = openSync(`${this.#directory}.log`, 'a');
     const client = `http://${this.host}:2379`;
     this.#etcd = spawn(
-      binDir === undefined ? binary('etcd') : `${binDir}/etcd`,
+      binDir === undefined ? binaryPath('etcd') : `${binDir}/etcd`,
       [
-        ...['--name', this.name, '--data-dir', this.#folder],
+        ...['--name', this.name, '--data-dir', this.#directory],
         ...['--listen-client-urls', client, '--advertise-client-urls', client],
         ...['--listen-peer-urls', this.peerUrl, '--initial-advertise-peer-urls', this.peerUrl],
         ...['--initial-cluster', join.initialCluster, '--initial-cluster-state', join.state],
@@ -65,8 +65,8 @@ export class PlainMember {
 
   /** Restores the data directory from a snapshot, as an operator would. */
   async restore(file: string, initialCluster: string): Promise<void> {
-    await run(binary('etcdutl'), [
-      ...['snapshot', 'restore', file, '--data-dir', this.#folder, '--name', this.name],
+    await run(binaryPath('etcdutl'), [
+      ...['snapshot', 'restore', file, '--data-dir', this.#directory, '--name', this.name],
       ...['--initial-cluster', initialCluster, '--initial-advertise-peer-urls', this.peerUrl],
     ]);
   }
@@ -87,7 +87,7 @@ export class PlainMember {
   }
 
   loseDisk(): void {
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 
   destroy(): void {
@@ -99,8 +99,8 @@ export class PlainMember {
 /** The reference: a cluster of plain etcd processes with a static configuration and no manager. */
 export class PlainCluster {
   readonly nodes: PlainMember[];
-  readonly #folder = mkdtempSync(join(tmpdir(), 'plain-etcd-'));
-  readonly #destroyNow = (): void => {
+  readonly #directory = mkdtempSync(join(tmpdir(), 'plain-etcd-'));
+  readonly #killAll = (): void => {
     for (const node of this.nodes) node.destroy();
   };
 
@@ -109,9 +109,14 @@ export class PlainCluster {
     const block = new LoopbackBlock();
     this.nodes = Array.from({ length: size }, (_, index) => {
       const name = `n${index + 1}`;
-      return new PlainMember({ host: block.next(), name, folder: join(this.#folder, name), flags });
+      return new PlainMember({
+        host: block.next(),
+        name,
+        folder: join(this.#directory, name),
+        flags,
+      });
     });
-    process.on('exit', this.#destroyNow);
+    process.on('exit', this.#killAll);
   }
 
   get initialCluster(): string {
@@ -134,9 +139,9 @@ export class PlainCluster {
   }
 
   async destroy(): Promise<void> {
-    this.#destroyNow();
-    process.off('exit', this.#destroyNow);
-    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
+    this.#killAll();
+    process.off('exit', this.#killAll);
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
@@ -163,8 +168,8 @@ export async function growByScript({ nodes }: PlainCluster): Promise<void> {
 }
 
 /** Moves leadership to a follower, as an operator would before maintenance on the leader. */
-export async function handOverByScript({ nodes }: PlainCluster): Promise<void> {
-  const leader = await roleHolder(nodes, 'leader');
+export async function transferLeadershipByScript({ nodes }: PlainCluster): Promise<void> {
+  const leader = await findNodeWithRole(nodes, 'leader');
   const { members } = await leader.gateway.members();
   const next = members.find(({ peerUrls }) => !peerUrls.includes(leader.peerUrl));
   if (next === undefined) throw new Error('the cluster has no follower');
@@ -173,9 +178,9 @@ export async function handOverByScript({ nodes }: PlainCluster): Promise<void> {
 
 /** Does a rolling restart with the etcd in `binDir`, leader last, as an operator would. */
 export async function restartByScript(cluster: PlainCluster, binDir: string): Promise<void> {
-  const leader = await roleHolder(cluster.nodes, 'leader');
+  const leader = await findNodeWithRole(cluster.nodes, 'leader');
   for (const node of [...cluster.nodes.filter((one) => one !== leader), leader]) {
-    if (node === leader) await handOverByScript(cluster);
+    if (node === leader) await transferLeadershipByScript(cluster);
     await node.stop();
     node.start({ state: 'existing', initialCluster: cluster.initialCluster }, [], binDir);
     await cluster.isHealthy();
@@ -205,14 +210,14 @@ async function etcdctl(endpoints: string, ...args: string[]): Promise<string> {
     async () => {
       const options = { env: { ...withoutEtcdVariables(), ETCDCTL_API: '3' } };
       const flags = ['--endpoints', endpoints, '--command-timeout', '1s'];
-      const { stdout } = await run(binary('etcdctl'), [...flags, ...args], options);
+      const { stdout } = await run(binaryPath('etcdctl'), [...flags, ...args], options);
       return stdout;
     },
     { what: `etcdctl ${args.join(' ')} succeeds`, withinMs: 60_000, everyMs: 20 },
   );
 }
 
-function binary(name: string): string {
+function binaryPath(name: string): string {
   const folder = process.env['E2D_ETCD_BIN_DIR'];
   return folder === undefined ? name : join(folder, name);
 }

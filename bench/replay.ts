@@ -16,21 +16,23 @@ import {
   takeSnapshot,
 } from '../test/integration/restore/offline/snapshots.ts';
 import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
-import { alternate, printTable, runsOf } from './compare.ts';
+import { measureAlternately, parseRuns, printTable } from './compare.ts';
 
-const runs = runsOf(process.argv, 3);
-const given = process.argv.indexOf('--changes');
-const count = given < 0 ? 50_000 : Number(process.argv[given + 1]);
+const runs = parseRuns(process.argv, 3);
+const flagIndex = process.argv.indexOf('--changes');
+const count = flagIndex < 0 ? 50_000 : Number(process.argv[flagIndex + 1]);
 const value = Buffer.alloc(300, 'v');
 const keys = 1_000;
 const keyOf = (index: number) => `/bench/${index % keys}`;
 
-const folder = await mkdtemp(join(tmpdir(), 'e2d-bench-replay-'));
-const binaries = process.argv.includes('--api') ? await asPreRelease(released, folder) : released;
+const directory = await mkdtemp(join(tmpdir(), 'e2d-bench-replay-'));
+const binaries = process.argv.includes('--api')
+  ? await asPreRelease(released, directory)
+  : released;
 const snapshot = await takeSnapshot();
 try {
   const before = await readDatabaseEnd(snapshot.file);
-  const figures = await alternate(runs, {
+  const measurements = await measureAlternately(runs, {
     e2d: () => replay(before.revision),
     reference: writeByClient,
   });
@@ -38,24 +40,24 @@ try {
     {
       measure: `replaying ${count} changes`,
       unit: 's',
-      ...figures,
+      ...measurements,
       goal: 'less than a plain client',
       met: (e2d, reference) => e2d < reference,
     },
   ]);
 } finally {
   snapshot.clear();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 }
 
 async function replay(from: number): Promise<number> {
-  const file = join(folder, 'replayed.db');
+  const file = join(directory, 'replayed.db');
   await copyFile(snapshot.file, file);
   const { signal } = new AbortController();
-  const begunMs = performance.now();
-  const parts = { file, workDir: folder, binaries, signal, integrity: 'trailer' } as const;
+  const startedAtMs = performance.now();
+  const parts = { file, workDir: directory, binaries, signal, integrity: 'trailer' } as const;
   await replayChanges({ ...parts, changes: changesAfter(from) });
-  return (performance.now() - begunMs) / 1_000;
+  return (performance.now() - startedAtMs) / 1_000;
 }
 
 async function* changesAfter(from: number): AsyncGenerator<StoredRevision> {
@@ -73,9 +75,9 @@ async function writeByClient(): Promise<number> {
   const cluster = await startEtcdCluster(1);
   const client = new Etcd3({ hosts: cluster.clientUrls });
   try {
-    const begunMs = performance.now();
+    const startedAtMs = performance.now();
     for (let index = 0; index < count; index += 1) await client.put(keyOf(index)).value(value);
-    return (performance.now() - begunMs) / 1_000;
+    return (performance.now() - startedAtMs) / 1_000;
   } finally {
     client.close();
     await cluster.stop();

@@ -4,7 +4,7 @@ import { waitUntil } from '../test/support/wait-until.ts';
 export type Role = 'follower' | 'leader';
 
 /** Returns the leader, or the first follower. */
-export async function roleHolder<Node extends { readonly gateway: EtcdGateway }>(
+export async function findNodeWithRole<Node extends { readonly gateway: EtcdGateway }>(
   nodes: readonly Node[],
   role: Role,
 ): Promise<Node> {

@@ -9,14 +9,14 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { alternate, megabytesOf, printTable, type Row, runsOf } from './compare.ts';
-import { settleDisk } from './disk.ts';
+import { measureAlternately, parseMegabytes, parseRuns, printTable, type Row } from './compare.ts';
+import { syncDisk } from './disk.ts';
 import { withDatabase } from './filled-etcd.ts';
 
 const run = promisify(execFile);
-const runs = runsOf(process.argv, 5);
+const runs = parseRuns(process.argv, 5);
 const memorySizes = process.argv.includes('--time-only') ? [] : [100, 2_000];
-const timedSize = megabytesOf(process.argv, 1_000);
+const timedSize = parseMegabytes(process.argv, 1_000);
 const awsEnvironment = {
   ...process.env,
   AWS_ACCESS_KEY_ID: 'bench',
@@ -24,54 +24,57 @@ const awsEnvironment = {
   AWS_DEFAULT_REGION: 'us-east-1',
 };
 
-interface Saved {
+interface SaveResult {
   readonly tookMs: number;
   readonly extraMb: number;
   readonly bytes: number;
 }
 
-interface Place {
+interface Destination {
   readonly name: string;
   readonly url: string;
   readonly s3Endpoint: string | null;
 }
 
-const folder = await mkdtemp(join(tmpdir(), 'e2d-bench-save-'));
+const tempDir = await mkdtemp(join(tmpdir(), 'e2d-bench-save-'));
 const s3 = await startS3();
-const places: readonly Place[] = [
-  { name: 'a file', url: `file://${folder}/store`, s3Endpoint: null },
+const destinations: readonly Destination[] = [
+  { name: 'a file', url: `file://${tempDir}/store`, s3Endpoint: null },
   { name: 'S3 on loopback', url: 's3://bench', s3Endpoint: s3.url },
 ];
 try {
   const rows = await withDatabase(timedSize, (url) => timeRows(url));
-  const memory = new Map<Place, number[]>();
+  const memory = new Map<Destination, number[]>();
   for (const size of memorySizes) {
     await withDatabase(size, async (url) => {
-      for (const place of places) {
-        const { extraMb } = await save(url, place);
-        console.error(`${size} MB to ${place.name}: ${extraMb.toFixed(1)} MB more memory`);
-        memory.set(place, [...(memory.get(place) ?? []), extraMb]);
+      for (const destination of destinations) {
+        const { extraMb } = await save(url, destination);
+        console.error(`${size} MB to ${destination.name}: ${extraMb.toFixed(1)} MB more memory`);
+        memory.set(destination, [...(memory.get(destination) ?? []), extraMb]);
       }
     });
   }
-  printTable([...rows, ...[...memory].map(([place, extraMb]) => memoryRow(place, extraMb))]);
+  printTable([
+    ...rows,
+    ...[...memory].map(([destination, extraMb]) => memoryRow(destination, extraMb)),
+  ]);
 } finally {
   s3.process.stdin?.end();
-  await rm(folder, { recursive: true, force: true });
+  await rm(tempDir, { recursive: true, force: true });
 }
 
 async function timeRows(url: string): Promise<Row[]> {
   const rows: Row[] = [];
-  for (const place of places) {
-    const figures = await alternate(runs, {
-      before: settleDisk,
-      e2d: async () => (await save(url, place)).tookMs / 1_000,
-      reference: () => saveByHand(url, place),
+  for (const destination of destinations) {
+    const measurements = await measureAlternately(runs, {
+      before: syncDisk,
+      e2d: async () => (await save(url, destination)).tookMs / 1_000,
+      reference: () => saveWithEtcdctl(url, destination),
     });
     rows.push({
-      measure: `saving a database of ${timedSize} MB to ${place.name}`,
+      measure: `saving a database of ${timedSize} MB to ${destination.name}`,
       unit: 's',
-      ...figures,
+      ...measurements,
       goal: 'at most 1.2 times',
       met: (e2d, reference) => e2d <= 1.2 * reference,
     });
@@ -79,7 +82,7 @@ async function timeRows(url: string): Promise<Row[]> {
   return rows;
 }
 
-function memoryRow({ name }: Place, extraMb: readonly number[]): Row {
+function memoryRow({ name }: Destination, extraMb: readonly number[]): Row {
   return {
     measure: `peak extra memory while saving ${memorySizes.join(' and ')} MB to ${name}`,
     unit: 'MB',
@@ -90,28 +93,31 @@ function memoryRow({ name }: Place, extraMb: readonly number[]): Row {
   };
 }
 
-async function save(etcdUrl: string, { url, s3Endpoint }: Place): Promise<Saved> {
-  await mkdir(join(folder, 'store'), { recursive: true });
+async function save(etcdUrl: string, { url, s3Endpoint }: Destination): Promise<SaveResult> {
+  await mkdir(join(tempDir, 'store'), { recursive: true });
   const argv = ['--import', 'tsx', 'bench/snapshot-saver.ts', etcdUrl, url];
   try {
     const { stdout } = await run(process.execPath, [...argv, ...(s3Endpoint ? [s3Endpoint] : [])]);
-    return JSON.parse(stdout) as Saved;
+    return JSON.parse(stdout) as SaveResult;
   } finally {
-    await rm(join(folder, 'store'), { recursive: true, force: true });
+    await rm(join(tempDir, 'store'), { recursive: true, force: true });
   }
 }
 
-async function saveByHand(url: string, { url: bucket, s3Endpoint }: Place): Promise<number> {
-  const file = join(folder, 'etcdctl.db');
+async function saveWithEtcdctl(
+  url: string,
+  { url: bucket, s3Endpoint }: Destination,
+): Promise<number> {
+  const file = join(tempDir, 'etcdctl.db');
   const directory = process.env['E2D_ETCD_BIN_DIR'];
   const etcdctl = directory === undefined ? 'etcdctl' : join(directory, 'etcdctl');
-  const beganMs = performance.now();
+  const startedAtMs = performance.now();
   await run(etcdctl, ['--endpoints', url, 'snapshot', 'save', file]);
   if (s3Endpoint !== null) {
     const copy = ['s3', 'cp', '--only-show-errors', file, `${bucket}/etcdctl.db`];
     await run('aws', ['--endpoint-url', s3Endpoint, ...copy], { env: awsEnvironment });
   }
-  const tookMs = performance.now() - beganMs;
+  const tookMs = performance.now() - startedAtMs;
   await rm(file);
   return tookMs / 1_000;
 }

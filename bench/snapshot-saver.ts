@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { sourceOf } from '../src/backup/snapshots/source-of.ts';
+import { snapshotSourceOf } from '../src/backup/snapshots/source-of.ts';
 import { openStore } from '../src/backup/store/open-store.ts';
 import { saveSnapshot } from '../src/backup/taking/save-snapshot.ts';
 import { createEtcdEndpoint } from '../src/etcd/client/create-endpoint.ts';
@@ -25,9 +25,9 @@ await store.objects.list('', { signal });
 const before = memoryMb('VmRSS');
 // Reset the kernel's peak memory counter.
 writeFileSync('/proc/self/clear_refs', '5');
-const beganMs = performance.now();
+const startedAtMs = performance.now();
 const record = await saveSnapshot({
-  source: sourceOf(endpoint),
+  source: snapshotSourceOf(endpoint),
   store,
   describe: {
     lineage: 'bench',
@@ -43,9 +43,9 @@ const record = await saveSnapshot({
   past: { newest: null, isInDoubt: false },
   signal,
   wallTime: () => new Date(),
-  drawSuffix: () => randomBytes(3).toString('hex'),
+  randomSuffix: () => randomBytes(3).toString('hex'),
 });
-const tookMs = performance.now() - beganMs;
+const tookMs = performance.now() - startedAtMs;
 const extraMb = memoryMb('VmHWM') - before;
 console.log(JSON.stringify({ tookMs, extraMb, bytes: record.content.sizeBytes }));
 store.objects.close();

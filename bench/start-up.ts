@@ -7,29 +7,29 @@ import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { TestCluster } from '../test/support/cluster.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { alternate, printTable, type Row, runsOf } from './compare.ts';
+import { measureAlternately, parseRuns, printTable, type Row } from './compare.ts';
 import { cpuSeconds } from './process-use.ts';
 
 const run = promisify(execFile);
 const main = resolve(import.meta.dirname, '../dist/src/cli/main.js');
-const runs = runsOf(process.argv, 21);
+const runs = parseRuns(process.argv, 21);
 
-async function millisecondsOf(...args: string[]): Promise<number> {
+async function measureNodeMs(...args: string[]): Promise<number> {
   const startedAt = performance.now();
   await run(process.execPath, args);
   return performance.now() - startedAt;
 }
 
 async function compare(command: string, ...args: string[]): Promise<Row> {
-  await millisecondsOf(main, ...args);
-  const figures = await alternate(runs, {
-    e2d: () => millisecondsOf(main, ...args),
-    reference: () => millisecondsOf('-e', '0'),
+  await measureNodeMs(main, ...args);
+  const measurements = await measureAlternately(runs, {
+    e2d: () => measureNodeMs(main, ...args),
+    reference: () => measureNodeMs('-e', '0'),
   });
   return {
     measure: `\`${command}\` (reference: \`node -e 0\`)`,
     unit: 'ms',
-    ...figures,
+    ...measurements,
     goal: 'at most 3 times',
     met: (e2d, reference) => e2d <= 3 * reference,
   };
@@ -56,8 +56,8 @@ async function measureStart(): Promise<void> {
 }
 
 async function cpuOfBareNode(): Promise<number> {
-  const program = 'const { user, system } = process.cpuUsage(); console.log(user + system)';
-  return Number((await run(process.execPath, ['-e', program])).stdout) / 1_000;
+  const script = 'const { user, system } = process.cpuUsage(); console.log(user + system)';
+  return Number((await run(process.execPath, ['-e', script])).stdout) / 1_000;
 }
 
 for (let run = 0; run < runs; run += 1) await measureStart();

@@ -7,8 +7,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { dialHttp2, grpcRequest } from '../src/etcd/client/grpc-over-http2.ts';
 import { signal } from '../src/playground/processes.ts';
 import { TestCluster } from '../test/support/cluster.ts';
-import { alternate, type Measurement, printTable, runsOf } from './compare.ts';
-import { settleDisk } from './disk.ts';
+import { type Measurement, measureAlternately, parseRuns, printTable } from './compare.ts';
+import { syncDisk } from './disk.ts';
 import { PlainCluster } from './plain-cluster.ts';
 import { cpuSeconds } from './process-use.ts';
 
@@ -26,22 +26,22 @@ interface Side {
 /** Writes over raw HTTP/2, which leaves the most CPU for etcd. */
 class WriteLoad {
   readonly #sessions: readonly ClientHttp2Session[];
-  readonly #writing: Promise<unknown>;
-  #isOver = false;
+  readonly #writeLoops: Promise<unknown>;
+  #isStopped = false;
   written = 0;
 
   constructor(urls: readonly string[]) {
     this.#sessions = urls.map((url) => dialHttp2(url, undefined));
-    const each = Array.from({ length: writers }, (_, writer) => this.#write(writer));
-    this.#writing = Promise.all(each);
+    const loops = Array.from({ length: writers }, (_, writer) => this.#write(writer));
+    this.#writeLoops = Promise.all(loops);
     // `stop` reports the error.
-    this.#writing.catch(() => undefined);
+    this.#writeLoops.catch(() => undefined);
   }
 
   /** Rejects when any write has failed. */
   async stop(): Promise<void> {
-    this.#isOver = true;
-    await this.#writing.finally(() => {
+    this.#isStopped = true;
+    await this.#writeLoops.finally(() => {
       for (const session of this.#sessions) session.destroy();
     });
   }
@@ -49,7 +49,7 @@ class WriteLoad {
   async #write(writer: number): Promise<void> {
     const session = this.#sessions[writer % this.#sessions.length];
     if (session === undefined) throw new Error('there is no endpoint to write to');
-    for (let count = 0; !this.#isOver; count += 1) {
+    for (let count = 0; !this.#isStopped; count += 1) {
       await put(session, `/throughput/${writer}/${count % 1_000}`, `value ${count}`);
       this.written += 1;
     }
@@ -85,10 +85,12 @@ function measurement({ urls, etcds, managers }: Side): Measurement {
     await pause(windowMs);
     const seconds = (performance.now() - startedAt) / 1_000;
     const written = load.written - writtenBefore;
-    const spent = cpu().map((now, index) => ((now - (before[index] ?? 0)) / written) * 10_000);
+    const cpuPer10kWrites = cpu().map(
+      (now, index) => ((now - (before[index] ?? 0)) / written) * 10_000,
+    );
     await load.stop();
     for (const pid of [...managers, ...etcds]) signal(pid, 'SIGSTOP');
-    const [etcd, e2d, client] = spent.map((one) => `${one.toFixed(2)} s`);
+    const [etcd, e2d, client] = cpuPer10kWrites.map((one) => `${one.toFixed(2)} s`);
     console.error(`CPU for 10,000 writes: etcd ${etcd}, e2d ${e2d}, the clients ${client}`);
     return written / seconds;
   };
@@ -115,16 +117,16 @@ try {
   const sides = { e2d: sideOf(cluster), reference: sideOf(reference) };
   for (const { managers, etcds } of Object.values(sides))
     for (const pid of [...managers, ...etcds]) signal(pid, 'SIGSTOP');
-  const figures = await alternate(runsOf(process.argv, 7), {
+  const measurements = await measureAlternately(parseRuns(process.argv, 7), {
     e2d: measurement(sides.e2d),
     reference: measurement(sides.reference),
-    before: settleDisk,
+    before: syncDisk,
   });
   printTable([
     {
       measure: 'writes of 30 clients to 3 nodes',
       unit: 'a second',
-      ...figures,
+      ...measurements,
       goal: 'at least 0.97 times',
       met: (e2d, other) => e2d >= 0.97 * other,
     },

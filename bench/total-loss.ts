@@ -10,14 +10,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { metaKey } from '../src/backup/catalogue/layout.ts';
-import { readMark } from '../src/disk/machine-mark.ts';
+import { readMachineMarker } from '../src/disk/machine-mark.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { healthyView } from '../test/support/healthy-view.ts';
 import { presumeLost } from '../test/support/snapshot-library.ts';
 import type { TestNode } from '../test/support/test-node.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { alternate, megabytesOf, printTable, type Row, runsOf } from './compare.ts';
-import { settleDisk } from './disk.ts';
+import { measureAlternately, parseMegabytes, parseRuns, printTable, type Row } from './compare.ts';
+import { syncDisk } from './disk.ts';
 import { withDatabase } from './filled-etcd.ts';
 import { PlainCluster } from './plain-cluster.ts';
 import { e2dTuningFlags } from './tuning.ts';
@@ -45,15 +45,15 @@ async function compare(megabytes: number, runs: number): Promise<Row> {
     const [id = ''] = await snapshotsIn(store);
     // The first restore is not measured. It waits, because another machine took the snapshot.
     await restoreByE2d(cluster, store, presumeLost);
-    const figures = await alternate(runs, {
+    const measurements = await measureAlternately(runs, {
       e2d: () => restoreByE2d(cluster, store),
-      reference: () => restoreByHand(join(store, id, 'etcd.backup.gz')),
-      before: settleDisk,
+      reference: () => restoreManually(join(store, id, 'etcd.backup.gz')),
+      before: syncDisk,
     });
     return {
       measure: `total loss of 3 nodes, ${megabytes} MB, until 3 healthy voters`,
       unit: 's',
-      ...figures,
+      ...measurements,
       goal: 'at most 1.2 times plus 2 s',
       met: (e2d, reference) => e2d <= 1.2 * reference + 2,
     };
@@ -67,25 +67,25 @@ async function compare(megabytes: number, runs: number): Promise<Row> {
 async function restoreByE2d(
   cluster: TestCluster,
   store: string,
-  more: readonly string[] = [],
+  extraFlags: readonly string[] = [],
 ): Promise<number> {
   const { length } = await snapshotsIn(store);
   const startedAt = performance.now();
-  for (const node of cluster.nodes) node.start(...more);
-  await healthy(cluster);
+  for (const node of cluster.nodes) node.start(...extraFlags);
+  await waitUntilHealthy(cluster);
   const tookMs = performance.now() - startedAt;
   await waitUntil(async () => (await snapshotsIn(store)).length > length, {
     what: 'the restored cluster has stored a snapshot',
     withinMs: 300_000,
     explain: () => cluster.explain(),
   });
-  await Promise.all(cluster.nodes.map(remembersLineage));
+  await Promise.all(cluster.nodes.map(waitForRecordedLineage));
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
   await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
   return tookMs / 1_000;
 }
 
-async function restoreByHand(stored: string): Promise<number> {
+async function restoreManually(stored: string): Promise<number> {
   const cluster = new PlainCluster(3, [...flags, largeQuota]);
   try {
     const startedAt = performance.now();
@@ -98,14 +98,14 @@ async function restoreByHand(stored: string): Promise<number> {
       }),
     );
     cluster.start();
-    await healthy(cluster);
+    await waitUntilHealthy(cluster);
     return (performance.now() - startedAt) / 1_000;
   } finally {
     await cluster.destroy();
   }
 }
 
-function healthy({ nodes }: Pick<PlainCluster, 'nodes'> | Pick<TestCluster, 'nodes'>) {
+function waitUntilHealthy({ nodes }: Pick<PlainCluster, 'nodes'> | Pick<TestCluster, 'nodes'>) {
   const what = 'three voters are healthy again';
   return waitUntil(() => healthyView(nodes), { what, withinMs: 300_000, everyMs: 20 });
 }
@@ -113,11 +113,11 @@ function healthy({ nodes }: Pick<PlainCluster, 'nodes'> | Pick<TestCluster, 'nod
 /**
  * If the machines are lost before they record their lineage, they ask an operator what to restore.
  */
-function remembersLineage({ dataDir, host }: TestNode) {
-  const place = { dataDir, env: { STATE_DIRECTORY: join(dataDir, '../machine') } };
+function waitForRecordedLineage({ dataDir, host }: TestNode) {
+  const location = { dataDir, env: { STATE_DIRECTORY: join(dataDir, '../machine') } };
   return waitUntil(
     async () => {
-      const { reach, store } = (await readMark(place)) ?? {};
+      const { reach, store } = (await readMachineMarker(location)) ?? {};
       return reach?.lineage !== undefined && reach.lineage === store?.newest?.lineage;
     },
     {
@@ -131,8 +131,8 @@ async function snapshotsIn(store: string): Promise<string[]> {
   return (await readdir(store)).filter((id) => existsSync(join(store, metaKey(id))));
 }
 
-const runs = runsOf(process.argv, 5);
-const size = megabytesOf(process.argv, null);
+const runs = parseRuns(process.argv, 5);
+const size = parseMegabytes(process.argv, null);
 const rows: Row[] = [];
 for (const megabytes of size === null ? [2, 1_000] : [size])
   rows.push(await compare(megabytes, runs));

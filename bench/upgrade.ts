@@ -6,17 +6,17 @@ import { cacheDirOf } from '../src/etcd/binaries/cache.ts';
 import { locateEtcd } from '../src/etcd/binaries/locate.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { runE2d } from '../test/support/test-node.ts';
-import { alternate, printTable, runsOf } from './compare.ts';
+import { measureAlternately, parseRuns, printTable } from './compare.ts';
 import { PlainCluster, restartByScript } from './plain-cluster.ts';
 import { e2dTuningFlags } from './tuning.ts';
 
-const quietSeconds = 30;
+const healthCheckSeconds = 30;
 const versions = ['3.5.16', '3.5.30'] as const;
 const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] };
 const cacheDir = cacheDirOf({ env });
 const signal = AbortSignal.timeout(600_000);
 const found = versions.map((version) => locateEtcd({ version, env, signal, onProgress }));
-const folders = (await Promise.all(found)).map(({ dir }) => dir);
+const binDirs = (await Promise.all(found)).map(({ dir }) => dir);
 
 function onProgress(): void {}
 
@@ -27,37 +27,41 @@ const cluster = new TestCluster({ size: 3, defaultTimeouts: true, flags });
 const reference = new PlainCluster(3, await e2dTuningFlags());
 
 /** Each upgrade switches to the other version. */
-const walks = { e2d: 0, reference: 0 };
+const upgradeCounts = { e2d: 0, reference: 0 };
 
-async function secondsOf(side: keyof typeof walks, walk: (to: number) => Promise<void>) {
-  walks[side] += 1;
+async function timeUpgrade(
+  side: keyof typeof upgradeCounts,
+  upgrade: (to: number) => Promise<void>,
+) {
+  upgradeCounts[side] += 1;
   const startedAt = performance.now();
-  await walk(walks[side] % 2);
+  await upgrade(upgradeCounts[side] % 2);
   return (performance.now() - startedAt) / 1_000;
 }
 
 try {
   await cluster.startHealthy();
-  process.env['E2D_ETCD_BIN_DIR'] = folders[0];
+  process.env['E2D_ETCD_BIN_DIR'] = binDirs[0];
   await reference.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  const figures = await alternate(runsOf(process.argv, 5), {
+  const measurements = await measureAlternately(parseRuns(process.argv, 5), {
     e2d: () =>
-      secondsOf('e2d', async (to) => {
-        const order = ['--etcd-version', versions[to] ?? '', '--yes', '--wait'];
+      timeUpgrade('e2d', async (to) => {
+        const args = ['--etcd-version', versions[to] ?? '', '--yes', '--wait'];
         const { dataDir } = cluster.node(0);
-        const { code, stderr } = await runE2d('cluster', 'set', ...order, '--data-dir', dataDir);
+        const { code, stderr } = await runE2d('cluster', 'set', ...args, '--data-dir', dataDir);
         if (code !== 0) throw new Error(`e2d cluster set exited with ${code}: ${stderr}`);
       }),
-    reference: () => secondsOf('reference', (to) => restartByScript(reference, folders[to] ?? '')),
+    reference: () =>
+      timeUpgrade('reference', (to) => restartByScript(reference, binDirs[to] ?? '')),
   });
   printTable([
     {
       measure: 'rolling patch upgrade of three members',
       unit: 's',
-      ...figures,
-      goal: `at most 1.3 times, plus ${quietSeconds} s of health checks`,
-      met: (e2d, other) => e2d <= 1.3 * other + quietSeconds,
+      ...measurements,
+      goal: `at most 1.3 times, plus ${healthCheckSeconds} s of health checks`,
+      met: (e2d, other) => e2d <= 1.3 * other + healthCheckSeconds,
     },
   ]);
 } finally {

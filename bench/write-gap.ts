@@ -9,13 +9,13 @@ import { TestCluster } from '../test/support/cluster.ts';
 import { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { runE2d } from '../test/support/test-node.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { alternate, printTable, type Row, runsOf } from './compare.ts';
-import { handOverByScript, PlainCluster } from './plain-cluster.ts';
-import { type Role, roleHolder } from './roles.ts';
+import { measureAlternately, parseRuns, printTable, type Row } from './compare.ts';
+import { PlainCluster, transferLeadershipByScript } from './plain-cluster.ts';
+import { findNodeWithRole, type Role } from './roles.ts';
 import { e2dTuningFlags } from './tuning.ts';
 
 const flags = await e2dTuningFlags();
-const runs = runsOf(process.argv, 15);
+const runs = parseRuns(process.argv, 15);
 const writeEveryMs = 10;
 const writeTimeoutMs = 500;
 
@@ -32,7 +32,7 @@ class OpenLoopWriter {
 
   constructor(endpoints: readonly string[]) {
     this.#gateways = endpoints.map((endpoint) => new EtcdGateway(endpoint, writeTimeoutMs));
-    this.#timer = setInterval(() => this.#begin(), writeEveryMs);
+    this.#timer = setInterval(() => this.#startWrite(), writeEveryMs);
   }
 
   get acknowledged(): number {
@@ -50,7 +50,7 @@ class OpenLoopWriter {
     return largest(times.slice(1).map((atMs, index) => atMs - (times[index] ?? atMs)));
   }
 
-  #begin(): void {
+  #startWrite(): void {
     const gateway = this.#gateways[this.#count % this.#gateways.length];
     this.#count += 1;
     const write = gateway?.put(`/gap/${this.#count}`, 'x').then(
@@ -65,14 +65,14 @@ class OpenLoopWriter {
 
 async function gapMs(survivors: readonly string[], fault: () => Promise<void>): Promise<number> {
   const writer = new OpenLoopWriter(survivors);
-  const hasWritten = (count: number) => {
+  const waitForWrites = (count: number) => {
     const goal = writer.acknowledged + count;
     const what = `${count} more writes are acknowledged`;
     return waitUntil(() => writer.acknowledged >= goal, { what, withinMs: 60_000, everyMs: 20 });
   };
-  await hasWritten(200);
+  await waitForWrites(200);
   await fault();
-  await hasWritten(200);
+  await waitForWrites(200);
   await writer.stop();
   return writer.longestGapMs();
 }
@@ -84,11 +84,11 @@ async function compare(role: Role): Promise<Row> {
   try {
     await cluster.startHealthy();
     await reference.startHealthy();
-    const figures = await alternate(runs, {
+    const measurements = await measureAlternately(runs, {
       e2d: async () => {
         await cluster.isHealthy();
         await pause(3_000);
-        const lost = await roleHolder(cluster.nodes, role);
+        const lost = await findNodeWithRole(cluster.nodes, role);
         const survivors = cluster.nodes.filter((node) => node !== lost);
         const gap = await gapMs(
           survivors.map((node) => node.endpoint),
@@ -100,7 +100,7 @@ async function compare(role: Role): Promise<Row> {
       reference: async () => {
         await reference.isHealthy();
         await pause(3_000);
-        const lost = await roleHolder(reference.nodes, role);
+        const lost = await findNodeWithRole(reference.nodes, role);
         const survivors = reference.nodes.filter((node) => node !== lost);
         const endpoints = survivors.map((node) => node.gateway.endpoint);
         const gap = await gapMs(endpoints, () => lost.kill());
@@ -111,7 +111,7 @@ async function compare(role: Role): Promise<Row> {
     return {
       measure: `longest gap in acknowledged writes, ${role} lost`,
       unit: 'ms',
-      ...figures,
+      ...measurements,
       goal: 'at most 1.1 times',
       met: (e2d, other) => e2d <= 1.1 * other,
     };
@@ -130,34 +130,34 @@ async function compareRestarts(): Promise<Row> {
   const reference = new PlainCluster(3, flags);
   const endpointsOf = (nodes: readonly { readonly gateway: EtcdGateway }[]) =>
     nodes.map(({ gateway }) => gateway.endpoint);
-  let walkMs = 10_000;
+  let rollingRestartMs = 10_000;
   try {
     await cluster.startHealthy();
     await reference.startHealthy();
-    const figures = await alternate(runs, {
+    const measurements = await measureAlternately(runs, {
       e2d: async () => {
         await cluster.isHealthy();
         return gapMs(endpointsOf(cluster.nodes), async () => {
           const startedAt = performance.now();
-          const order = ['restart', '--all', '--wait', '--data-dir', cluster.node(0).dataDir];
-          const { code, stderr } = await runE2d(...order);
+          const args = ['restart', '--all', '--wait', '--data-dir', cluster.node(0).dataDir];
+          const { code, stderr } = await runE2d(...args);
           if (code !== 0) throw new Error(`e2d restart exited with ${code}: ${stderr}`);
-          walkMs = performance.now() - startedAt;
+          rollingRestartMs = performance.now() - startedAt;
         });
       },
       reference: async () => {
         await reference.isHealthy();
         return gapMs(endpointsOf(reference.nodes), async () => {
-          const isOver = pause(walkMs);
-          await handOverByScript(reference);
-          await isOver;
+          const observationEnded = pause(rollingRestartMs);
+          await transferLeadershipByScript(reference);
+          await observationEnded;
         });
       },
     });
     return {
       measure: 'longest gap in acknowledged writes, every etcd restarts',
       unit: 'ms',
-      ...figures,
+      ...measurements,
       goal: 'at most 1.1 times one leadership transfer',
       met: (e2d, other) => e2d <= 1.1 * other,
     };

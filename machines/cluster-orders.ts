@@ -48,9 +48,9 @@ const names = {
 } as const satisfies Record<keyof ClusterDesiredState, true>;
 
 /** Returns only the desired-state fields, always in the same order. */
-export function desiredStateIn(orders: ClusterDesiredState): ClusterDesiredState {
+export function desiredStateIn(state: ClusterDesiredState): ClusterDesiredState {
   const given = Object.keys(names)
-    .map((name) => [name, orders[name as keyof ClusterDesiredState]] as const)
+    .map((name) => [name, state[name as keyof ClusterDesiredState]] as const)
     .filter(([, value]) => value !== undefined);
   return Object.fromEntries(given) as unknown as ClusterDesiredState;
 }

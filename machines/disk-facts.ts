@@ -1,5 +1,5 @@
 import type { ClusterId, LogEnd, Member, MemberId } from './facts.ts';
-import type { CloudPlace } from './probe-facts.ts';
+import type { MachinePlacement } from './probe-facts.ts';
 
 /** The member that the data belongs to, according to etcd's write-ahead log. */
 export interface DataOwner {
@@ -8,7 +8,7 @@ export interface DataOwner {
 }
 
 export interface LostMember extends DataOwner {
-  /** See `LogReach`. Absent if it was not recorded. */
+  /** See `LogHighWaterMark`. Absent if it was not recorded. */
   readonly index?: number;
   readonly voters?: readonly KnownVoter[];
   /** The size of its cluster. Absent if it was not recorded. */
@@ -21,7 +21,7 @@ export interface LostMember extends DataOwner {
 export type KnownVoter = Pick<Member, 'id' | 'name' | 'peerUrls'>;
 
 /** The raft index that a member's log had reached. */
-export interface LogReach extends DataOwner {
+export interface LogHighWaterMark extends DataOwner {
   readonly index: number;
   /** The cluster's lineage at that time. Absent if it was unknown. */
   readonly lineage?: string;
@@ -91,7 +91,7 @@ export type OwnData =
     };
 
 /** The result of one check of this node's disks. */
-export interface HostSurvey {
+export interface HostCheck {
   readonly data: OwnData;
   /**
    * `member/` exists, but no write was ever acknowledged from it. It is moved aside before etcd
@@ -112,5 +112,5 @@ export interface HostSurvey {
   /** The etcd version to start, and the one that last ran here. Absent if they are unchanged. */
   readonly etcd?: { readonly version: string; readonly last: string | null };
   /** See `OwnProbe.place`. It is also here because a node without data has no etcd to probe. */
-  readonly place?: CloudPlace;
+  readonly place?: MachinePlacement;
 }

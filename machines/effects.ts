@@ -41,11 +41,11 @@ export interface NodeEffects extends TypesOf<'effect'> {}
 /** The input of each observer. */
 export interface NodeObservers extends TypesOf<'observer'> {}
 
-export const effectSentences = sentencesOf('effect');
+export const effectDescriptions = descriptionsOf('effect');
 
-export const observerSentences = sentencesOf('observer');
+export const observerDescriptions = descriptionsOf('observer');
 
-function sentencesOf(kind: 'effect' | 'observer'): Readonly<Record<string, string>> {
+function descriptionsOf(kind: 'effect' | 'observer'): Readonly<Record<string, string>> {
   const ofKind = Object.entries(declarations).filter(([, one]) => one.kind === kind);
   return Object.fromEntries(ofKind.map(([name, { sentence }]) => [name, sentence]));
 }

@@ -42,7 +42,7 @@ export interface MemberStatus {
 }
 
 /** An error as plain data, so that an adapter can pass it to a chart. */
-export interface Fault {
+export interface ErrorInfo {
   readonly code: string;
   readonly message: string;
 }
@@ -419,7 +419,7 @@ export interface ReplacementCluster extends MemberList {
  * The client URLs at which an etcd answers although gossip sees no peer there. `unasked` until all
  * such addresses have been probed.
  */
-export type Unheard = 'unasked' | readonly string[];
+export type EtcdWithoutGossip = 'unasked' | readonly string[];
 
 /** One probe of all members, made through this node's etcd and each member's endpoints. */
 export interface MembersObservation {

@@ -2,17 +2,17 @@ import { digestOf } from './digest.ts';
 import type { MemberId, Peer } from './facts.ts';
 
 /** Hashes a member id and its address, ignoring the scheme, into eight characters to fit gossip. */
-export function markOf(id: MemberId, url: string): string {
+export function memberHash(id: MemberId, url: string): string {
   const address = url.replace(/^https?:/i, '');
   return digestOf(id).slice(-4) + digestOf(address).slice(-4);
 }
 
-export function marksHaveSameMember(a: string, b: string): boolean {
+export function hashesHaveSameMember(a: string, b: string): boolean {
   return a.slice(0, 4) === b.slice(0, 4);
 }
 
 /** Tells whether a peer's data may belong to this member. True if the peer announces no marks. */
 export function mayBeMember({ memberMarks }: Pick<Peer, 'memberMarks'>, id: MemberId): boolean {
   const [own] = memberMarks ?? [];
-  return own === undefined || marksHaveSameMember(own, markOf(id, ''));
+  return own === undefined || hashesHaveSameMember(own, memberHash(id, ''));
 }

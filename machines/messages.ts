@@ -2,8 +2,8 @@ import type { StoredChanges, TakenSnapshot } from './backup/snapshot-facts.ts';
 import type {
   ClusterAnswer,
   ClusterRecord,
+  ErrorInfo,
   EtcdLaunch,
-  Fault,
   Identity,
   OperatorRestoreRequest,
 } from './facts.ts';
@@ -51,8 +51,8 @@ export interface Messages {
   'restore.commanded': OperatorRestoreRequest;
 
   // Results that belong to another chart.
-  'error.reported': Fault;
-  'observer.failed': Fault;
+  'error.reported': ErrorInfo;
+  'observer.failed': ErrorInfo;
   'identity.written': Identity;
   'rivals.recorded': Identity;
   'record.read': ClusterRecord;
@@ -67,19 +67,19 @@ export interface Messages {
   'etcd.stopped': undefined;
   'etcd.fetched': string;
   'restart.etcdStopped': undefined;
-  'restart.failed': Fault;
+  'restart.failed': ErrorInfo;
   'settings.blocked': { readonly mark: string; readonly cause: string };
   'fallback.cleared': undefined;
   'snapshot.taken': TakenSnapshot;
-  'snapshot.failed': Fault;
+  'snapshot.failed': ErrorInfo;
   'changes.stored': StoredChanges | null;
-  'changes.failed': Fault;
+  'changes.failed': ErrorInfo;
   'decision.outdated': undefined;
   'plan.stepped': PlanStep;
   /** The coordinator of the restore that binds this node has been away for too long. */
   'plan.orphaned': undefined;
   'restore.confirmed': string;
-  'restore.failed': Fault;
+  'restore.failed': ErrorInfo;
   'restore.installFailed': undefined;
   'restore.cancelled': undefined;
   'restore.installed': undefined;

@@ -1,13 +1,13 @@
 import type { ClusterDesiredState } from './cluster-orders.ts';
-import type { ClusterRecord, Fault, MemberStatus } from './facts.ts';
+import type { ClusterRecord, ErrorInfo, MemberStatus } from './facts.ts';
 import type { DataVerdict } from './membership/judge-data.ts';
 import type { SeenPause } from './pause-facts.ts';
 
 /** One probe of the node's own etcd. A check that failed has its error in its field. */
 export interface OwnProbe {
-  readonly status: MemberStatus | Fault;
-  readonly linearizable: 'ok' | Fault;
-  readonly serializable: 'ok' | Fault;
+  readonly status: MemberStatus | ErrorInfo;
+  readonly linearizable: 'ok' | ErrorInfo;
+  readonly serializable: 'ok' | ErrorInfo;
   readonly alarms: readonly string[];
   /** Absent if the cluster is not paused, or if the linearizable read failed. */
   readonly pause?: SeenPause;
@@ -24,14 +24,14 @@ export interface OwnProbe {
   /** The free space on the disk of the data directory, rounded down. Absent if unknown. */
   readonly diskFreeBytes?: number;
   /** This node's cloud location, if the cloud reported it only after e2d started. */
-  readonly place?: CloudPlace;
+  readonly place?: MachinePlacement;
 }
 
 /** The desired state in a cluster record, and the record's lineage. */
 export type RecordedDesiredState = ClusterDesiredState & Pick<ClusterRecord, 'lineage'>;
 
 /** What a cloud provider reports about a machine. */
-export interface CloudPlace {
+export interface MachinePlacement {
   /**
    * The instance id, with which the cloud can later confirm that the machine is permanently gone.
    */

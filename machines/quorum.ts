@@ -22,7 +22,7 @@ export function learnersOf(members: readonly Member[]): readonly Member[] {
  * Describes the voters, their addresses and which have no name yet, as one string. A snapshot must
  * record the voters, so that a later restore knows who may still have data.
  */
-export function electorateOf(
+export function votersKeyOf(
   members: readonly Pick<Member, 'id' | 'learner' | 'name' | 'peerUrls'>[],
 ): string {
   return members

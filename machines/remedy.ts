@@ -57,20 +57,20 @@ export interface Advice {
   readonly remedies: readonly Remedy[];
 }
 
-interface Circumstances {
+interface RemedyOptions {
   /** The start of the sentence, such as `If the disk is permanently lost`. */
   readonly when?: string;
   readonly on?: readonly string[];
 }
 
-export function runCommand(args: readonly string[], { when, on }: Circumstances = {}): Remedy {
-  const text = sentence(`run "${lineOf(args)}"${on ? ` on ${on.join(' or ')}` : ''}`, when);
+export function runCommand(args: readonly string[], { when, on }: RemedyOptions = {}): Remedy {
+  const text = toSentence(`run "${commandLine(args)}"${on ? ` on ${on.join(' or ')}` : ''}`, when);
   return { kind: 'command', args, text, ...(on && { on }) };
 }
 
-export function resetNodes({ when, on }: Circumstances = {}): Remedy {
+export function resetNodes({ when, on }: RemedyOptions = {}): Remedy {
   const where = on ? ` on ${on.join(' and ')}` : '';
-  const text = sentence(`stop e2d${where}, run "e2d reset", and start e2d again`, when);
+  const text = toSentence(`stop e2d${where}, run "e2d reset", and start e2d again`, when);
   return { kind: 'command', args: ['reset'], offline: true, text, ...(on && { on }) };
 }
 
@@ -83,7 +83,7 @@ export function abandonBackup(): Remedy {
 }
 
 export function takeAction(action: Action, text: string, on?: readonly string[]): Remedy {
-  return { kind: 'action', action, text: sentence(text), ...(on && { on }) };
+  return { kind: 'action', action, text: toSentence(text), ...(on && { on }) };
 }
 
 export function restartWith(flags: readonly string[], nodes = 'this node'): Remedy {
@@ -99,7 +99,7 @@ export function adviceOf(remedies: readonly Remedy[]): Advice {
   const [first, ...others] = remedies;
   const isBare =
     first?.kind === 'command' && others.length === 0 && first.text === runCommand(first.args).text;
-  return { command: isBare ? lineOf(first.args) : textOf(remedies), remedies };
+  return { command: isBare ? commandLine(first.args) : textOf(remedies), remedies };
 }
 
 /** Returns what to print below a wait, or null if it names no remedy. */
@@ -117,12 +117,12 @@ function textOf(remedies: readonly Remedy[]): string {
   return remedies.map(({ text }) => text).join(' ');
 }
 
-function lineOf(args: readonly string[]): string {
+function commandLine(args: readonly string[]): string {
   return ['e2d', ...args].join(' ');
 }
 
 /** Capitalizes an instruction and ends it with a period, unless it starts with a shell command. */
-function sentence(instruction: string, when?: string): string {
+function toSentence(instruction: string, when?: string): string {
   const text = when === undefined ? instruction : `${when}, ${instruction}`;
   if (/^ch(mod|own) /.test(text)) return text;
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;

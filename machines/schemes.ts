@@ -57,11 +57,11 @@ export function refuseOtherScheme(
   members: readonly Member[],
   peerUrl: string,
 ): Required<Refusal> | null {
-  const isAlike = (url: string) => isSameScheme(url, peerUrl);
-  const others = members.filter(({ peerUrls }) => !peerUrls.some(isAlike));
-  const alike = members.filter(({ peerUrls }) => peerUrls.every(isAlike));
+  const hasSameScheme = (url: string) => isSameScheme(url, peerUrl);
+  const others = members.filter(({ peerUrls }) => !peerUrls.some(hasSameScheme));
+  const sameScheme = members.filter(({ peerUrls }) => peerUrls.every(hasSameScheme));
   const [first] = others[0]?.peerUrls ?? [];
-  if (first === undefined || others.length <= alike.length) return null;
+  if (first === undefined || others.length <= sameScheme.length) return null;
   const names = others.map(memberName).join(', ');
   const are = others.length === 1 ? 'is' : 'are';
   return {

@@ -67,8 +67,8 @@ export function chartState(chart: ChartName, value: StateValue): StateValue {
       const part = valueAt(value, inPublic);
       if (part === undefined) return whole;
       const others = rows.filter((row) => row.publicName === publicName && row.state !== state);
-      const isOfOther = others.some((row) => exists(`${row.state}.${part}`));
-      return withValueAt(whole, inChart, isOfOther ? sharedIdleState : part);
+      const belongsToOtherChart = others.some((row) => exists(`${row.state}.${part}`));
+      return withValueAt(whole, inChart, belongsToOtherChart ? sharedIdleState : part);
     }, 'inactive');
 }
 
@@ -82,10 +82,10 @@ export function publicNameOf(stateId: string): string | null {
 /** Returns the ids of the states that have this public name, the supervisor's first. */
 export function statesNamed(given: string): readonly string[] {
   const name = retiredNames.get(given) ?? given;
-  const ofChildren = rows
+  const childStates = rows
     .filter(({ publicName }) => isWithin(name, publicName))
     .map(({ publicName, state }) => state + name.slice(publicName.length));
-  return [`node.${name}`, ...ofChildren].filter(exists);
+  return [`node.${name}`, ...childStates].filter(exists);
 }
 
 /** Returns the states that are active whenever this public name is, parents first. */

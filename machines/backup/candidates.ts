@@ -1,5 +1,5 @@
-import { defectOf, isCutShort, snapshotVersionBlocker } from './defects.ts';
-import { currentLineage, type Judged, lineageFrom, lineagesSince } from './lineages.ts';
+import { defectOf, isSnapshotTruncated, snapshotVersionBlocker } from './defects.ts';
+import { currentLineage, lineageFrom, lineagesSince, type RankedSnapshot } from './lineages.ts';
 import { mayBeNewer } from './past.ts';
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
 import type { E2dEntry } from './snapshot-order.ts';
@@ -48,31 +48,31 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
   const current = isChosen
     ? lineageFrom(entries, { known, restoredFrom })
     : currentLineage(entries, known);
-  const since = known === null || isChosen ? [] : lineagesSince(entries, known);
+  const laterLineages = known === null || isChosen ? [] : lineagesSince(entries, known);
   if (current.kind === 'ambiguous') return withoutCandidates(current.leaves);
-  if (since.length > 1) return withoutCandidates(since);
-  const fit: Judged[] = [];
+  if (laterLineages.length > 1) return withoutCandidates(laterLineages);
+  const usable: RankedSnapshot[] = [];
   const passedOver: SkippedSnapshot[] = [];
   const obstructed: SkippedSnapshot[] = [];
-  for (const judged of current.order) {
-    const obstacle = obstacleTo(judged.entry, request);
-    if (obstacle === null) fit.push(judged);
-    else passedOver.push({ id: judged.entry.id, sentence: obstacle });
-    if (obstacle !== null && fit.length === 0)
-      obstructed.push({ id: judged.entry.id, sentence: obstacle });
+  for (const ranked of current.order) {
+    const blocker = snapshotBlocker(ranked.entry, request);
+    if (blocker === null) usable.push(ranked);
+    else passedOver.push({ id: ranked.entry.id, sentence: blocker });
+    if (blocker !== null && usable.length === 0)
+      obstructed.push({ id: ranked.entry.id, sentence: blocker });
   }
   for (const { entry, sentence } of current.outside) passedOver.push({ id: entry.id, sentence });
-  const first = fit[0]?.entry;
+  const first = usable[0]?.entry;
   const newer = request.unknown.filter((one) => first !== undefined && mayBeNewer(one, first));
-  const concerned = newer.filter(
+  const relevant = newer.filter(
     ({ lineage }) => lineage === null || request.lineage === null || lineage === current.lineage,
   );
-  const unread = concerned.map(({ id, problem }) => ({ id, sentence: problem }));
+  const unread = relevant.map(({ id, problem }) => ({ id, sentence: problem }));
   const unopened = first === undefined ? [] : possiblyIntactSnapshots(current.order, obstructed);
   return {
-    candidates: fit.map(({ entry }) => entry),
-    inDoubt: [...unopened, ...concerned.filter(({ isBroken }) => !isBroken)],
-    reasons: new Map(fit.map(({ entry, sentence }) => [entry.id, sentence])),
+    candidates: usable.map(({ entry }) => entry),
+    inDoubt: [...unopened, ...relevant.filter(({ isBroken }) => !isBroken)],
+    reasons: new Map(usable.map(({ entry, sentence }) => [entry.id, sentence])),
     passedOver: [...passedOver, ...unread],
     obstructed: [...obstructed, ...unread],
     ambiguous: null,
@@ -85,19 +85,19 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
  * to open it, because rebuilt machines can have an older etcd or lack the current key.
  */
 function possiblyIntactSnapshots(
-  order: readonly Judged[],
+  ranking: readonly RankedSnapshot[],
   obstructed: readonly SkippedSnapshot[],
 ): readonly UnknownSnapshot[] {
   return obstructed.flatMap(({ id, sentence }) => {
-    const entry = order.find((judged) => judged.entry.id === id)?.entry;
+    const entry = ranking.find((ranked) => ranked.entry.id === id)?.entry;
     if (entry?.kind !== 'e2d') return [];
-    const doubt = { id, isOwn: true, lineage: entry.record.lineage, isBroken: false } as const;
-    if (defectOf(entry) === null) return [{ ...doubt, problem: `Snapshot ${id}: ${sentence}` }];
-    if (!isCutShort(entry)) return [];
+    const base = { id, isOwn: true, lineage: entry.record.lineage, isBroken: false } as const;
+    if (defectOf(entry) === null) return [{ ...base, problem: `Snapshot ${id}: ${sentence}` }];
+    if (!isSnapshotTruncated(entry)) return [];
     const problem =
       `Snapshot ${id} is incomplete. ${sentence} A copy of the backup store may still be in ` +
       'progress.';
-    return [{ ...doubt, problem }];
+    return [{ ...base, problem }];
   });
 }
 
@@ -112,10 +112,10 @@ function withoutCandidates(ambiguous: readonly string[]): Candidates {
   };
 }
 
-type Means = Pick<CandidatesRequest, 'etcdVersion' | 'keyIds'>;
+type RestoreCapabilities = Pick<CandidatesRequest, 'etcdVersion' | 'keyIds'>;
 
 /** Says why a snapshot cannot be restored with this etcd and these keys; null if it can. */
-export function obstacleTo(entry: SnapshotEntry, request: Means): string | null {
+export function snapshotBlocker(entry: SnapshotEntry, request: RestoreCapabilities): string | null {
   return (
     defectOf(entry) ??
     snapshotVersionBlocker(entry, request.etcdVersion) ??
@@ -123,7 +123,7 @@ export function obstacleTo(entry: SnapshotEntry, request: Means): string | null 
   );
 }
 
-function snapshotKeyBlocker(entry: SnapshotEntry, { keyIds }: Means): string | null {
+function snapshotKeyBlocker(entry: SnapshotEntry, { keyIds }: RestoreCapabilities): string | null {
   const keyId = entry.kind === 'e2d' ? entry.record.encryptionKeyId : null;
   if (keyId === null || keyIds.includes(keyId)) return null;
   const given =

@@ -27,7 +27,7 @@ export interface StoredLease {
  * When a write happened, by the wall clock of the node that stored it. Both times are equal if the
  * node was notified at once. They form a range if the node was catching up.
  */
-export interface SeenSpan {
+export interface WriteTimeRange {
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -44,7 +44,7 @@ export interface LiveHash {
 /** One revision of etcd: the events of one transaction, in etcd's order. */
 export interface StoredRevision {
   readonly revision: number;
-  readonly seen: SeenSpan;
+  readonly seen: WriteTimeRange;
   /** The leases that first appear here. They must exist before the events are applied. */
   readonly leases: readonly StoredLease[];
   /** A hash taken at this revision or an earlier one. Most revisions have none. */
@@ -124,10 +124,10 @@ export interface JoinedChain {
   readonly breaks: readonly ChainBreak[];
 }
 
-interface Way {
+interface ChainPath {
   readonly point: ChainPoint;
   /** Null at the full snapshot. */
-  readonly by: { readonly segment: Segment; readonly from: Way } | null;
+  readonly by: { readonly segment: Segment; readonly from: ChainPath } | null;
   readonly steps: number;
 }
 
@@ -138,73 +138,76 @@ interface Way {
  */
 export function joinChain(start: ChainPoint, listed: readonly Segment[]): JoinedChain {
   const sorted = [...listed].sort((a, b) => a.first - b.first || a.last - b.last);
-  const ways = waysFrom(start, sorted);
-  const { end, fork } = commonEnd([...ways.values()]);
-  const loose = sorted.filter(({ first, before }) => !ways.has(nameOf(first - 1, before)));
+  const paths = pathsFrom(start, sorted);
+  const { end, fork } = commonEnd([...paths.values()]);
+  const unlinked = sorted.filter(({ first, before }) => !paths.has(pointKey(first - 1, before)));
   return {
     segments: segmentsOf(end),
     end: end.point,
     last: sorted.reduce((latest, { last }) => Math.max(latest, last), start.revision),
-    points: [...ways.values()].map(({ point }) => point),
-    breaks: [...(fork === null ? [] : [fork]), ...breaksOf(loose, end.point.revision)],
+    points: [...paths.values()].map(({ point }) => point),
+    breaks: [...(fork === null ? [] : [fork]), ...breaksOf(unlinked, end.point.revision)],
   };
 }
 
-function nameOf(revision: number, mark: string): string {
+function pointKey(revision: number, mark: string): string {
   return `${revision}-${mark}`;
 }
 
 /** Finds the shortest path to each point. Sorting puts all paths into a point before those out. */
-function waysFrom(start: ChainPoint, sorted: readonly Segment[]): Map<string, Way> {
-  const ways = new Map<string, Way>();
-  ways.set(nameOf(start.revision, start.mark), { point: start, by: null, steps: 0 });
+function pathsFrom(start: ChainPoint, sorted: readonly Segment[]): Map<string, ChainPath> {
+  const paths = new Map<string, ChainPath>();
+  paths.set(pointKey(start.revision, start.mark), { point: start, by: null, steps: 0 });
   for (const segment of sorted) {
-    const from = ways.get(nameOf(segment.first - 1, segment.before));
+    const from = paths.get(pointKey(segment.first - 1, segment.before));
     if (from === undefined) continue;
     const point = { revision: segment.last, mark: segment.after };
-    const name = nameOf(point.revision, point.mark);
+    const name = pointKey(point.revision, point.mark);
     const steps = from.steps + 1;
-    if (steps < (ways.get(name)?.steps ?? Number.POSITIVE_INFINITY)) {
-      ways.set(name, { point, by: { segment, from }, steps });
+    if (steps < (paths.get(name)?.steps ?? Number.POSITIVE_INFINITY)) {
+      paths.set(name, { point, by: { segment, from }, steps });
     }
   }
-  return ways;
+  return paths;
 }
 
 /** Returns the furthest point or, if two points of one revision differ, their last common point. */
-function commonEnd(ways: readonly Way[]): { readonly end: Way; readonly fork: ChainBreak | null } {
-  const furthest = [...ways].sort((a, b) => a.point.revision - b.point.revision);
-  let [before] = furthest as [Way];
-  for (const way of furthest) {
-    if (way !== before && way.point.revision === before.point.revision) {
-      const passed = new Set(pointsOf(before));
-      const end = pointsOf(way).find((one) => passed.has(one)) ?? before;
-      const [from, to] = [end.point.revision + 1, way.point.revision];
+function commonEnd(paths: readonly ChainPath[]): {
+  readonly end: ChainPath;
+  readonly fork: ChainBreak | null;
+} {
+  const furthest = [...paths].sort((a, b) => a.point.revision - b.point.revision);
+  let [before] = furthest as [ChainPath];
+  for (const path of furthest) {
+    if (path !== before && path.point.revision === before.point.revision) {
+      const visited = new Set(pointsOf(before));
+      const end = pointsOf(path).find((one) => visited.has(one)) ?? before;
+      const [from, to] = [end.point.revision + 1, path.point.revision];
       return { end, fork: { kind: 'forked', from, to } };
     }
-    before = way;
+    before = path;
   }
   return { end: before, fork: null };
 }
 
 /** Returns the path to each point that this path passes through, the last one first. */
-function pointsOf(way: Way): readonly Way[] {
-  const passed: Way[] = [];
-  for (let at: Way | null = way; at !== null; at = at.by?.from ?? null) passed.push(at);
-  return passed;
+function pointsOf(path: ChainPath): readonly ChainPath[] {
+  const visited: ChainPath[] = [];
+  for (let at: ChainPath | null = path; at !== null; at = at.by?.from ?? null) visited.push(at);
+  return visited;
 }
 
-function segmentsOf(way: Way): readonly Segment[] {
-  return pointsOf(way)
+function segmentsOf(path: ChainPath): readonly Segment[] {
+  return pointsOf(path)
     .flatMap(({ by }) => by?.segment ?? [])
     .reverse();
 }
 
 /** All segments after a gap lack the same revisions, so only the first one is reported. */
-function breaksOf(loose: readonly Segment[], end: number): readonly ChainBreak[] {
-  const behind = loose.find(({ first }) => first > end + 1);
-  const foreign = loose.filter(({ first }) => first <= end + 1);
-  const missing = behind && { kind: 'missing' as const, from: end + 1, to: behind.first - 1 };
+function breaksOf(unlinked: readonly Segment[], end: number): readonly ChainBreak[] {
+  const afterGap = unlinked.find(({ first }) => first > end + 1);
+  const foreign = unlinked.filter(({ first }) => first <= end + 1);
+  const missing = afterGap && { kind: 'missing' as const, from: end + 1, to: afterGap.first - 1 };
   return [
     ...foreign.map(({ first, last }) => ({ kind: 'foreign' as const, from: first, to: last })),
     ...(missing === undefined ? [] : [missing]),

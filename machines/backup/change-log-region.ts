@@ -1,4 +1,4 @@
-import { onObserverBroken, withError, withField, withOutput } from '../runtime/params.ts';
+import { onObserverError, withError, withField, withOutput } from '../runtime/params.ts';
 import { backupSetup } from './setup.ts';
 import { followRequest, storeChangesRequest } from './storing-changes.ts';
 
@@ -20,7 +20,7 @@ export const changeLogRegion = backupSetup.createStateConfig({
         id: 'followChanges',
         src: 'followChanges',
         input: ({ context }) => followRequest(context),
-        onError: onObserverBroken,
+        onError: onObserverError,
       },
       on: {
         'changes.followed': {

@@ -2,12 +2,12 @@ import type { ClusterView } from '../context.ts';
 import type { BackupView } from './context.ts';
 
 /** After this many changes, a new full snapshot saves a restore the time to replay them. */
-const mostChanges = 1_000_000;
+const maxChanges = 1_000_000;
 
 /** The same limit in bytes. Twice the snapshot's size applies instead if that is larger. */
-const mostBytes = 1024 ** 3;
+const maxBytes = 1024 ** 3;
 
-const ripeShare = 23 / 24;
+const nearExpiryRatio = 23 / 24;
 
 /** Returns why the change log of the latest snapshot cannot continue, or null if it can. */
 export function whyChangeLogEnded({ changes, backup }: BackupView): string | null {
@@ -16,7 +16,7 @@ export function whyChangeLogEnded({ changes, backup }: BackupView): string | nul
 }
 
 /** Says why the latest snapshot needs a successor at once, even if nothing has been written. */
-export function whyToReplace(context: BackupView): 'restoreTest' | 'changeLog' | null {
+export function replacementReason(context: BackupView): 'restoreTest' | 'changeLog' | null {
   const { last, proof } = context.backup;
   const { followed } = context.changes ?? {};
   if (last === null) return null;
@@ -31,22 +31,22 @@ const replacementPausesMs = {
   restoreTest: [60_000, 6 * 3_600_000],
 } as const;
 
-function ageOfLast({ backup, observedAtMs }: BackupView): number {
+function lastSnapshotAgeMs({ backup, observedAtMs }: BackupView): number {
   return Math.max(0, (observedAtMs ?? 0) - (backup.last?.atMs ?? 0));
 }
 
 /** Counts the recent replacements. A snapshot that has lasted a long time resets the count. */
 export function recentReplacements(context: BackupView): number {
-  const [, longestMs] = replacementPausesMs[whyToReplace(context) ?? 'changeLog'];
-  return ageOfLast(context) >= 2 * longestMs ? 0 : (context.backup.replacements ?? 0);
+  const [, longestMs] = replacementPausesMs[replacementReason(context) ?? 'changeLog'];
+  return lastSnapshotAgeMs(context) >= 2 * longestMs ? 0 : (context.backup.replacements ?? 0);
 }
 
 /** The first replacement starts at once. Further ones back off, so that they cannot loop. */
 export function replacementPauseMs(context: BackupView): number {
-  const [firstMs, longestMs] = replacementPausesMs[whyToReplace(context) ?? 'changeLog'];
+  const [firstMs, longestMs] = replacementPausesMs[replacementReason(context) ?? 'changeLog'];
   const count = recentReplacements(context);
   const pauseMs = count === 0 ? 0 : Math.min(longestMs, firstMs * 2 ** Math.min(count - 1, 10));
-  return Math.max(0, pauseMs - ageOfLast(context));
+  return Math.max(0, pauseMs - lastSnapshotAgeMs(context));
 }
 
 /**
@@ -60,7 +60,7 @@ export function peersWithoutChangeLog({ peers, identity }: ClusterView): readonl
     .map(({ name }) => name);
 }
 
-export function changesAreWanted(context: ClusterView): boolean {
+export function changeLogIsEnabled(context: ClusterView): boolean {
   const { backupDelayMs } = context.settings.snapshots ?? {};
   return backupDelayMs !== undefined && peersWithoutChangeLog(context).length === 0;
 }
@@ -69,11 +69,14 @@ export function changesAreWanted(context: ClusterView): boolean {
 export function changeLogEndsSoon(context: BackupView): boolean {
   const { settings, backup, observedAtMs } = context;
   const ageMs = (observedAtMs ?? 0) - (backup.last?.atMs ?? 0);
-  return changesSuffice(context) && ageMs >= ripeShare * (settings.snapshots?.fullIntervalMs ?? 0);
+  return (
+    changeLogIsSufficient(context) &&
+    ageMs >= nearExpiryRatio * (settings.snapshots?.fullIntervalMs ?? 0)
+  );
 }
 
 /** The change log is complete enough that no new full snapshot is needed yet. */
-export function changesSuffice(context: BackupView): boolean {
+export function changeLogIsSufficient(context: BackupView): boolean {
   const { settings, backup, changes, observedAtMs } = context;
   const { last } = backup;
   const { followed, fault } = changes ?? {};
@@ -84,7 +87,7 @@ export function changesSuffice(context: BackupView): boolean {
   if (fault !== undefined && fault.code !== 'E2D_STORE_UNREACHABLE') return false;
   const ageMs = (observedAtMs ?? 0) - last.atMs;
   if (ageMs >= (settings.snapshots?.fullIntervalMs ?? 0)) return false;
-  const isMany = followed.revision - last.revision >= mostChanges;
-  const isMuch = (followed.storedBytes ?? 0) >= Math.max(mostBytes, 2 * last.storedBytes);
-  return !isMany && !isMuch;
+  const hasTooManyChanges = followed.revision - last.revision >= maxChanges;
+  const hasTooManyBytes = (followed.storedBytes ?? 0) >= Math.max(maxBytes, 2 * last.storedBytes);
+  return !hasTooManyChanges && !hasTooManyBytes;
 }

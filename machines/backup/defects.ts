@@ -14,14 +14,14 @@ export function defectOf(entry: SnapshotEntry): string | null {
   }
   // An older etcd rejects even intact data, so its failed restore test does not count.
   const { proof } = entry;
-  if (proof?.outcome === 'failed' && !isOfNewerEtcd(entry, proof.etcdVersion)) {
+  if (proof?.outcome === 'failed' && !needsNewerEtcd(entry, proof.etcdVersion)) {
     return `Its restore test failed at ${proof.provenAt}: ${proof.sentence}`;
   }
   return null;
 }
 
 /** Tells whether the stored snapshot is smaller than what was uploaded. */
-export function isCutShort(entry: SnapshotEntry): boolean {
+export function isSnapshotTruncated(entry: SnapshotEntry): boolean {
   return entry.kind === 'e2d' && entry.storedBytes < entry.record.stored.sizeBytes;
 }
 
@@ -32,28 +32,33 @@ export function isCutShort(entry: SnapshotEntry): boolean {
 export function snapshotVersionBlocker(entry: SnapshotEntry, installed: string): string | null {
   if (entry.kind === 'single') return null;
   const version = entry.kind === 'e2d' ? entry.record.etcdVersion : entry.etcdVersion;
-  const theirs = minorOf(version);
-  const ours = minorOf(installed);
-  if (theirs === null) return `Its recorded etcd version "${version}" is invalid.`;
-  if (ours === null)
+  const snapshotMinor = minorOf(version);
+  const installedMinor = minorOf(installed);
+  if (snapshotMinor === null) return `Its recorded etcd version "${version}" is invalid.`;
+  if (installedMinor === null)
     return (
       `It was written by etcd ${version}, and the installed etcd reports the invalid version ` +
       `"${installed}".`
     );
-  if (theirs.major < 3)
+  if (snapshotMinor.major < 3)
     return `It was written by etcd ${version}, and etcd 3 cannot restore that format.`;
-  return isOfNewerEtcd(entry, installed)
+  return needsNewerEtcd(entry, installed)
     ? `It was written by etcd ${version}, which is newer than the installed etcd ${installed}.`
     : null;
 }
 
 /** Tells whether a snapshot needs a newer etcd. Returns false if its version is unknown. */
-export function isOfNewerEtcd(entry: SnapshotEntry, installed: string): boolean {
+export function needsNewerEtcd(entry: SnapshotEntry, installed: string): boolean {
   if (entry.kind === 'single') return false;
-  const theirs = minorOf(entry.kind === 'e2d' ? entry.record.etcdVersion : entry.etcdVersion);
-  const ours = minorOf(installed);
-  if (theirs === null || ours === null) return false;
-  return theirs.major > ours.major || (theirs.major === ours.major && theirs.minor > ours.minor);
+  const snapshotMinor = minorOf(
+    entry.kind === 'e2d' ? entry.record.etcdVersion : entry.etcdVersion,
+  );
+  const installedMinor = minorOf(installed);
+  if (snapshotMinor === null || installedMinor === null) return false;
+  return (
+    snapshotMinor.major > installedMinor.major ||
+    (snapshotMinor.major === installedMinor.major && snapshotMinor.minor > installedMinor.minor)
+  );
 }
 
 function minorOf(version: string): { major: number; minor: number } | null {

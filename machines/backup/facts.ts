@@ -1,4 +1,4 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import type {
   FollowedChanges,
   PruneResult,
@@ -13,13 +13,13 @@ export interface SnapshotFacts {
   readonly last: TakenSnapshot | null;
   /** The number of consecutive failures to take a snapshot or to prune. */
   readonly failures: number;
-  readonly fault: Fault | null;
+  readonly fault: ErrorInfo | null;
   readonly thinnedAtMs: number | null;
   readonly thinning: PruneResult | null;
   readonly proof: SnapshotRestoreTest | null;
   /** The newest snapshot, if a restore test is due. Null if the last test is recent enough. */
   readonly toProve: string | null;
-  readonly proofFault: Fault | null;
+  readonly proofFault: ErrorInfo | null;
   /** How many snapshots in a row had to be replaced soon after they were taken. */
   readonly replacements?: number;
 }
@@ -36,7 +36,7 @@ export interface ChangeFacts {
   };
   /** The number of consecutive failed uploads. */
   readonly failures: number;
-  readonly fault?: Fault;
+  readonly fault?: ErrorInfo;
 }
 
 export const noBackup: SnapshotFacts = {

@@ -1,9 +1,9 @@
 import type { SnapshotEntry } from './snapshot-entry.ts';
-import { markOf } from './snapshot-id.ts';
-import { areInSameHistory, byTime, type E2dEntry, histories } from './snapshot-order.ts';
+import { snapshotIdSuffix } from './snapshot-id.ts';
+import { areInSameHistory, byTime, type E2dEntry, snapshotsByLineage } from './snapshot-order.ts';
 
 /** A snapshot, with a message that says why it may or may not be restored. */
-export interface Judged {
+export interface RankedSnapshot {
   readonly entry: SnapshotEntry;
   readonly sentence: string;
 }
@@ -14,9 +14,9 @@ export type CurrentLineage =
       /** Null if no snapshot records its lineage. */
       readonly lineage: string | null;
       /** The snapshots that may be restored, in the order in which to consider them. */
-      readonly order: readonly Judged[];
+      readonly order: readonly RankedSnapshot[];
       /** The remaining snapshots, which belong to other histories. */
-      readonly outside: readonly Judged[];
+      readonly outside: readonly RankedSnapshot[];
     }
   /** Several lineages could be the lost one, so an operator must choose. */
   | { readonly kind: 'ambiguous'; readonly leaves: readonly string[] };
@@ -72,7 +72,7 @@ function historyOf(
     isKnown,
   }: { readonly lineages: Lineages; readonly leaf: string; readonly isKnown: boolean },
 ): CurrentLineage {
-  const order = descend(lineages, leaf, isKnown);
+  const order = rankSnapshots(lineages, leaf, isKnown);
   const inside = new Set(order.map(({ entry }) => entry));
   const path = new Set(pathOf(lineages, leaf));
   const outside = entries
@@ -92,8 +92,8 @@ export function lineagesSince(entries: readonly SnapshotEntry[], known: string):
   for (const earlier of found) {
     const before = lineages.get(earlier);
     if (before === undefined) continue;
-    const heirs = [...lineages.values()].filter((one) => continuesLineage(one, before));
-    for (const { name } of heirs) if (!found.includes(name)) found.push(name);
+    const successors = [...lineages.values()].filter((one) => continuesLineage(one, before));
+    for (const { name } of successors) if (!found.includes(name)) found.push(name);
   }
   return found;
 }
@@ -101,14 +101,14 @@ export function lineagesSince(entries: readonly SnapshotEntry[], known: string):
 type Parent = NonNullable<Lineage['parent']>;
 
 /** Returns the points of a lineage from which other lineages replaced it. */
-export function heirsOf(entries: readonly SnapshotEntry[], name: string): readonly Parent[] {
+export function branchPointsOf(entries: readonly SnapshotEntry[], name: string): readonly Parent[] {
   const lineages = lineagesOf(entries);
   const before = lineages.get(name);
   if (before === undefined) return [];
-  return [...lineages.values()].flatMap((heir) => {
-    const { parent } = heir;
+  return [...lineages.values()].flatMap((descendant) => {
+    const { parent } = descendant;
     if (parent?.lineage !== name || parent.isByHand) return [];
-    return parent.replaces !== undefined || continuesLineage(heir, before) ? [parent] : [];
+    return parent.replaces !== undefined || continuesLineage(descendant, before) ? [parent] : [];
   });
 }
 
@@ -117,10 +117,13 @@ export function heirsOf(entries: readonly SnapshotEntry[], name: string): readon
  * at which that lineage began. Only the change log after such a snapshot can show whether the
  * original lineage continued.
  */
-export function takenOver(entries: readonly SnapshotEntry[]): ReadonlyMap<E2dEntry, number> {
+export function takeoverPoints(entries: readonly SnapshotEntry[]): ReadonlyMap<E2dEntry, number> {
   const found = new Map<E2dEntry, number>();
   for (const before of lineagesOf(entries).values()) {
-    for (const { snapshotId, revision, replaces, leftBehind } of heirsOf(entries, before.name)) {
+    for (const { snapshotId, revision, replaces, leftBehind } of branchPointsOf(
+      entries,
+      before.name,
+    )) {
       const origin = before.entries.find(({ id }) => id === snapshotId);
       if (origin === undefined || replaces !== undefined || leftBehind !== undefined) continue;
       found.set(origin, Math.min(revision, found.get(origin) ?? revision));
@@ -131,7 +134,7 @@ export function takenOver(entries: readonly SnapshotEntry[]): ReadonlyMap<E2dEnt
 
 function lineagesOf(entries: readonly SnapshotEntry[]): Lineages {
   return new Map(
-    [...histories(entries)].map(([name, own]) => [
+    [...snapshotsByLineage(entries)].map(([name, own]) => [
       name,
       { name, parent: parentOf(own, entries), entries: own },
     ]),
@@ -165,13 +168,13 @@ function pathOf(lineages: Lineages, leaf: string): string[] {
  */
 function leavesOf(lineages: Lineages): string[] {
   const all = [...lineages.values()];
-  const isOver = (lineage: Lineage) =>
+  const isSuperseded = (lineage: Lineage) =>
     all.some(({ parent }) => parent?.replaces === lineage.name) ||
     all.some((child) => continuesLineage(child, lineage));
-  const leaves = all.filter((lineage) => !isOver(lineage)).map(({ name }) => name);
+  const leaves = all.filter((lineage) => !isSuperseded(lineage)).map(({ name }) => name);
   const reached = new Set(leaves.flatMap((name) => pathOf(lineages, name)));
-  const isGivenUp = (name: string) => reached.has(successorOf(lineages, name));
-  const unreached = [...lineages.keys()].filter((name) => !reached.has(name) && !isGivenUp(name));
+  const isDiscarded = (name: string) => reached.has(successorOf(lineages, name));
+  const unreached = [...lineages.keys()].filter((name) => !reached.has(name) && !isDiscarded(name));
   return [...leaves, ...unreached].sort();
 }
 
@@ -194,18 +197,19 @@ function continuedAfterRestore({ entries }: Lineage, restoredFrom: Parent): bool
   const { leftBehind, ...point } = restoredFrom;
   const origin = entries.find(({ id }) => id === point.snapshotId);
   if (leftBehind === undefined && (origin?.changesUpTo ?? 0) > point.revision) return true;
-  const last = entries.find(({ id }) => markOf(id) === leftBehind)?.id ?? point.snapshotId;
-  return upTo({ ...point, snapshotId: last }, entries).length < entries.length;
+  const last =
+    entries.find(({ id }) => snapshotIdSuffix(id) === leftBehind)?.id ?? point.snapshotId;
+  return snapshotsUpTo({ ...point, snapshotId: last }, entries).length < entries.length;
 }
 
 /** Follows the replacements that operators made of this lineage, and returns the last lineage. */
 function successorOf(lineages: Lineages, name: string): string {
-  const given = new Set([name]);
+  const visited = new Set([name]);
   let last = name;
   for (;;) {
     const next = [...lineages.values()].find(({ parent }) => parent?.replaces === last)?.name;
-    if (next === undefined || given.has(next)) return last;
-    given.add(next);
+    if (next === undefined || visited.has(next)) return last;
+    visited.add(next);
     last = next;
   }
 }
@@ -214,15 +218,15 @@ function successorOf(lineages: Lineages, name: string): string {
  * Lists the snapshots of the leaf, then those of each ancestor up to the point from which its child
  * was restored.
  */
-function descend(lineages: Lineages, leaf: string, known: boolean): Judged[] {
-  const order: Judged[] = [];
+function rankSnapshots(lineages: Lineages, leaf: string, known: boolean): RankedSnapshot[] {
+  const order: RankedSnapshot[] = [];
   let restoredFrom: Lineage['parent'] = null;
   let sentence = known
     ? `It belongs to this cluster's lineage ${leaf}.`
     : `It belongs to lineage ${leaf}, the latest in the backup store.`;
   for (const name of pathOf(lineages, leaf)) {
     const lineage = lineages.get(name);
-    const within = upTo(restoredFrom, lineage?.entries ?? []);
+    const within = snapshotsUpTo(restoredFrom, lineage?.entries ?? []);
     for (const entry of within) order.push({ entry, sentence });
     restoredFrom = lineage?.parent ?? null;
     sentence =
@@ -238,16 +242,17 @@ type Point = Pick<Parent, 'snapshotId' | 'revision'>;
  * Returns the snapshot that a child was restored from and those before the child's starting point,
  * or all snapshots if `from` is null. With its change log, a snapshot can lead past newer ones.
  */
-function upTo(from: Point | null, newestFirst: readonly E2dEntry[]): readonly E2dEntry[] {
+function snapshotsUpTo(from: Point | null, newestFirst: readonly E2dEntry[]): readonly E2dEntry[] {
   if (from === null) return newestFirst;
-  const place = newestFirst.findIndex(({ id }) => id === from.snapshotId);
-  const origin = newestFirst[place];
+  const originIndex = newestFirst.findIndex(({ id }) => id === from.snapshotId);
+  const origin = newestFirst[originIndex];
   if (origin === undefined) {
     return newestFirst.filter(({ record }) => record.revision <= from.revision);
   }
   return newestFirst.filter(
     (entry, at) =>
-      at >= place || (areInSameHistory(entry, origin) && entry.record.revision < from.revision),
+      at >= originIndex ||
+      (areInSameHistory(entry, origin) && entry.record.revision < from.revision),
   );
 }
 

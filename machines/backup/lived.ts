@@ -1,6 +1,6 @@
-import { isBefore, type Moment } from './moment.ts';
+import { isBefore, type PointInTime } from './moment.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
-import { type E2dEntry, histories, latestHistory } from './snapshot-order.ts';
+import { type E2dEntry, latestHistory, snapshotsByLineage } from './snapshot-order.ts';
 
 /** A stretch of one lineage without a restore or a rollback. Revisions only grow within it. */
 export interface History {
@@ -19,19 +19,19 @@ export function historiesOfLineage(
   entries: readonly SnapshotEntry[],
   lineage: string,
 ): readonly History[] {
-  const lineages = histories(entries);
+  const lineages = snapshotsByLineage(entries);
   const lived: History[] = [];
-  const passed = new Set<string>();
+  const visited = new Set<string>();
   let heir: E2dEntry | undefined;
   let name: string | null | undefined = lineage;
-  while (typeof name === 'string' && !passed.has(name)) {
-    passed.add(name);
+  while (typeof name === 'string' && !visited.has(name)) {
+    visited.add(name);
     const own: readonly E2dEntry[] = lineages.get(name) ?? [];
-    for (let left = own.filter((entry) => !isVersionCopy(entry)); left.length > 0; ) {
-      const snapshots = latestHistory(left);
+    for (let remaining = own.filter((entry) => !isVersionCopy(entry)); remaining.length > 0; ) {
+      const snapshots = latestHistory(remaining);
       lived.push({ lineage: name, snapshots, ...(heir && { heir }) });
       heir = snapshots.at(-1);
-      left = left.slice(snapshots.length);
+      remaining = remaining.slice(snapshots.length);
     }
     const parent = own[0]?.record.parent;
     const before: readonly (string | null | undefined)[] = [parent?.replaces, parent?.lineage];
@@ -55,8 +55,8 @@ export function historyOf(entry: E2dEntry, entries: readonly SnapshotEntry[]): H
 }
 
 /** Returns the index of the history that the cluster was in at a point; -1 if all began later. */
-export function placeOf(moment: Moment, lived: readonly History[]): number {
-  return lived.findIndex(({ snapshots }) => snapshots.some((entry) => isBefore(entry, moment)));
+export function historyIndexAt(point: PointInTime, lived: readonly History[]): number {
+  return lived.findIndex(({ snapshots }) => snapshots.some((entry) => isBefore(entry, point)));
 }
 
 /**
@@ -64,16 +64,16 @@ export function placeOf(moment: Moment, lived: readonly History[]): number {
  * which had ended by then, and the current lineage does not descend from them.
  */
 export function rivalsAt(
-  moment: Moment,
+  point: PointInTime,
   history: History,
   { entries, lived }: { entries: readonly SnapshotEntry[]; lived: readonly History[] },
 ): readonly string[] {
-  const precedes = (entry: E2dEntry) => isBefore(entry, moment);
+  const precedes = (entry: E2dEntry) => isBefore(entry, point);
   if (history.heir === undefined || !history.snapshots.every(precedes)) return [];
-  const others = [...histories(entries)].filter(([name, own]) => {
+  const others = [...snapshotsByLineage(entries)].filter(([name, own]) => {
     const parent = own[0]?.record.parent;
-    const isKin = [parent?.lineage, parent?.replaces].includes(history.lineage);
-    return isKin && !lived.some((one) => one.lineage === name) && own.some(precedes);
+    const isChild = [parent?.lineage, parent?.replaces].includes(history.lineage);
+    return isChild && !lived.some((one) => one.lineage === name) && own.some(precedes);
   });
   return others.map(([name]) => name);
 }

@@ -1,20 +1,20 @@
 import { largest } from '../largest.ts';
-import { heirsOf } from './lineages.ts';
+import { branchPointsOf } from './lineages.ts';
 import { revisionJump } from './past.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { type E2dEntry, takenAtMs } from './snapshot-order.ts';
 
 /** A point in a cluster's history. `latest` is the newest stored revision. */
-export type Moment =
+export type PointInTime =
   | { readonly kind: 'latest' }
   | { readonly kind: 'revision'; readonly revision: number }
   /** By the clock of the node that stored the changes. */
   | { readonly kind: 'time'; readonly timeMs: number };
 
 /** Tells whether a snapshot was taken at or before a point. */
-export function isBefore(entry: E2dEntry, moment: Moment): boolean {
-  if (moment.kind === 'revision') return entry.record.revision <= moment.revision;
-  return moment.kind === 'latest' || takenAtMs(entry) <= moment.timeMs;
+export function isBefore(entry: E2dEntry, point: PointInTime): boolean {
+  if (point.kind === 'revision') return entry.record.revision <= point.revision;
+  return point.kind === 'latest' || takenAtMs(entry) <= point.timeMs;
 }
 
 /**
@@ -22,12 +22,15 @@ export function isBefore(entry: E2dEntry, moment: Moment): boolean {
  * snapshot or from its change log. Later writes of the lineage were discarded. Returns null if no
  * cluster branched off, or if the lineage continued.
  */
-export function leftAt({ record, id }: E2dEntry, { entries, restored }: Restored): number | null {
+export function branchRevision(
+  { record, id }: E2dEntry,
+  { entries, restored }: Restored,
+): number | null {
   if (restored?.id === id && restored.lineage !== record.lineage) {
     const raisedBy = Math.floor((restored.revision - record.revision) / revisionJump);
     return restored.revision - raisedBy * revisionJump;
   }
-  const points = heirsOf(entries, record.lineage)
+  const points = branchPointsOf(entries, record.lineage)
     .map(({ revision }) => revision)
     .filter((revision) => revision >= record.revision);
   return points.length === 0 ? null : largest(points);
@@ -45,8 +48,8 @@ interface Restored {
 }
 
 /** Describes a point in time for a message, such as "revision 7". */
-export function describePointInTime(moment: Moment): string {
-  if (moment.kind === 'latest') return 'the latest revision';
-  if (moment.kind === 'revision') return `revision ${moment.revision}`;
-  return new Date(moment.timeMs).toISOString();
+export function describePointInTime(point: PointInTime): string {
+  if (point.kind === 'latest') return 'the latest revision';
+  if (point.kind === 'revision') return `revision ${point.revision}`;
+  return new Date(point.timeMs).toISOString();
 }

@@ -1,22 +1,22 @@
 import type { Member, PinnedSnapshot } from '../facts.ts';
 import { largest } from '../largest.ts';
-import { electorateOf } from '../quorum.ts';
+import { votersKeyOf } from '../quorum.ts';
 import { defectOf } from './defects.ts';
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
-import { markOf, parseSnapshotId, timeOfName } from './snapshot-id.ts';
+import { parseSnapshotId, snapshotIdSuffix, timeOfName } from './snapshot-id.ts';
 import {
   areInSameHistory,
   type E2dEntry,
-  histories,
   isBehind,
   isUnchanged,
   type LogPosition,
+  snapshotsByLineage,
   takenAtMs,
 } from './snapshot-order.ts';
 import type { SnapshotRecord } from './snapshot-record.ts';
 
 /** What the listing shows of a lineage, for a node that is about to add a snapshot to it. */
-export interface Past {
+export interface StoredLineageState {
   readonly newest: E2dEntry | null;
   /** True if an unreadable snapshot may be newer than `newest`. */
   readonly isInDoubt: boolean;
@@ -30,7 +30,7 @@ export interface Past {
 }
 
 /** A listing of the backup store. */
-interface Seen {
+interface StoreListing {
   readonly entries: readonly SnapshotEntry[];
   readonly unknown: readonly UnknownSnapshot[];
 }
@@ -38,14 +38,17 @@ interface Seen {
 /** Larger than the number of rollbacks that any cluster will have. */
 const SAFE_ORDINAL_STEP = 1_000;
 
-export function storedLineageState({ entries, unknown }: Seen, lineage: string): Past {
-  const newest = histories(entries).get(lineage)?.[0] ?? null;
+export function storedLineageState(
+  { entries, unknown }: StoreListing,
+  lineage: string,
+): StoredLineageState {
+  const newest = snapshotsByLineage(entries).get(lineage)?.[0] ?? null;
   const own = unknown.filter((one) => one.isOwn && (one.lineage ?? lineage) === lineage);
   return { newest, isInDoubt: own.some((one) => newest === null || mayBeNewer(one, newest)) };
 }
 
 /** The cluster as it is now, and the key that its next snapshot would be encrypted with. */
-interface Present extends LogPosition, Pick<SnapshotRecord, 'encryptionKeyId'> {
+interface CurrentCluster extends LogPosition, Pick<SnapshotRecord, 'encryptionKeyId'> {
   readonly members: readonly Member[];
 }
 
@@ -54,16 +57,16 @@ interface Present extends LogPosition, Pick<SnapshotRecord, 'encryptionKeyId'> {
  * current key, and the cluster has not changed since. Otherwise returns null.
  */
 export function newestIfCurrent(
-  { newest }: Pick<Past, 'newest'>,
-  now: Present,
+  { newest }: Pick<StoredLineageState, 'newest'>,
+  now: CurrentCluster,
 ): SnapshotRecord | null {
   if (newest === null || defectOf(newest) !== null) return null;
   if (newest.proof?.withoutChanges !== undefined) return null;
   const { record } = newest;
   // An operator who has rotated the key may discard the previous one.
   if (record.encryptionKeyId !== now.encryptionKeyId) return null;
-  const isOfThese = electorateOf(record.members) === electorateOf(now.members);
-  return isOfThese && isUnchanged(now, record) ? record : null;
+  const hasSameVoters = votersKeyOf(record.members) === votersKeyOf(now.members);
+  return hasSameVoters && isUnchanged(now, record) ? record : null;
 }
 
 /**
@@ -72,8 +75,8 @@ export function newestIfCurrent(
  * null.
  */
 export function newestToContinue(
-  { newest, isInDoubt }: Past,
-  now: Present,
+  { newest, isInDoubt }: StoredLineageState,
+  now: CurrentCluster,
   { nowMs, withinMs }: { readonly nowMs: number; readonly withinMs: number },
 ): SnapshotRecord | null {
   if (newest === null || isInDoubt || defectOf(newest) !== null) return null;
@@ -81,7 +84,7 @@ export function newestToContinue(
   if (record.encryptionKeyId !== now.encryptionKeyId || isBehind(now, record)) return null;
   // A snapshot that is dated in the future was taken with a wrong clock.
   if (Math.abs(nowMs - takenAtMs(newest)) >= withinMs) return null;
-  return electorateOf(record.members) === electorateOf(now.members) ? record : null;
+  return votersKeyOf(record.members) === votersKeyOf(now.members) ? record : null;
 }
 
 /**
@@ -90,17 +93,17 @@ export function newestToContinue(
  * restore point, because changes may follow it. It is computed when the snapshot is chosen, so
  * anything stored later shows that the original cluster is still running.
  */
-export function leftBehindBy(
+export function discardedByRestore(
   entry: SnapshotEntry,
   entries: readonly SnapshotEntry[],
   { revision, isNamed }: { readonly revision: number; readonly isNamed: boolean },
 ): Pick<PinnedSnapshot, 'leftBehind'> {
   if (entry.kind !== 'e2d') return {};
-  const newest = histories(entries).get(entry.record.lineage)?.[0];
+  const newest = snapshotsByLineage(entries).get(entry.record.lineage)?.[0];
   if (newest === undefined) return {};
   const isPassed = areInSameHistory(newest, entry) && newest.record.revision < revision;
   if (!isNamed && (newest.id === entry.id || isPassed)) return {};
-  return { leftBehind: markOf(newest.id) };
+  return { leftBehind: snapshotIdSuffix(newest.id) };
 }
 
 /** The number by which a restore raises revisions, so that watchers notice it (S5). */
@@ -129,10 +132,10 @@ export function revisionsOf(entries: readonly SnapshotEntry[]): readonly number[
  * Returns the highest revision that a lineage is known to have reached. For an unreadable snapshot,
  * the revision in its name counts.
  */
-export function revisionReached({ entries, unknown }: Seen, lineage: string): number {
-  const newest = histories(entries).get(lineage)?.[0]?.record.revision ?? 0;
-  const missed = unknown.filter((one) => one.isOwn && one.lineage === lineage);
-  const revisions = missed.map(({ id }) => parseSnapshotId(id)?.revision ?? 0);
+export function revisionReached({ entries, unknown }: StoreListing, lineage: string): number {
+  const newest = snapshotsByLineage(entries).get(lineage)?.[0]?.record.revision ?? 0;
+  const unreadable = unknown.filter((one) => one.isOwn && one.lineage === lineage);
+  const revisions = unreadable.map(({ id }) => parseSnapshotId(id)?.revision ?? 0);
   return largest(revisions, newest);
 }
 
@@ -149,15 +152,15 @@ export function mayBeNewer(
 }
 
 /** Returns the `ordinal` of the history that a running cluster is writing to. */
-export function ordinalAfter(past: Past, now: LogPosition): number {
-  const { newest, isInDoubt } = past;
+export function ordinalAfter(stored: StoredLineageState, now: LogPosition): number {
+  const { newest, isInDoubt } = stored;
   const latest = newest?.record.ordinal ?? 0;
   if (isInDoubt) return latest + SAFE_ORDINAL_STEP;
-  return wasRolledBack(past, now) ? latest + 1 : latest;
+  return wasRolledBack(stored, now) ? latest + 1 : latest;
 }
 
 /** Tells whether the cluster lacks, or contradicts, something that was backed up from it. */
-export function wasRolledBack({ newest, changes }: Past, now: LogPosition): boolean {
+export function wasRolledBack({ newest, changes }: StoredLineageState, now: LogPosition): boolean {
   if (newest === null) return false;
   const { upTo = 0, differ = false } = changes ?? {};
   return differ || now.revision < upTo || isBehind(now, newest.record);

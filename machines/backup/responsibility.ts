@@ -9,7 +9,7 @@ import { isNodeOfMember } from '../quorum.ts';
  */
 export function snapshotsAreOurs(context: ClusterView): boolean {
   const able = context.peers.filter(
-    (peer) => !peer.snapshotsFail && !peer.hasNoStore && !snapshotsDoNotArrive(peer, context),
+    (peer) => !peer.snapshotsFail && !peer.hasNoStore && !leaderSnapshotsAreMissing(peer, context),
   );
   return (
     context.settings.snapshots !== null && isSettled(context) && isResponsibleNode(context, able)
@@ -20,7 +20,7 @@ export function snapshotsAreOurs(context: ClusterView): boolean {
  * The leader's node reports no failure, but its snapshots do not arrive. It may be writing to a
  * directory that is not shared, or the backup store may be very slow.
  */
-function snapshotsDoNotArrive(peer: Peer, { probe, observation }: ClusterView): boolean {
+function leaderSnapshotsAreMissing(peer: Peer, { probe, observation }: ClusterView): boolean {
   if (!probe?.snapshotsAreMissed || !('leaderId' in probe.status)) return false;
   const { leaderId } = probe.status;
   const leader = observation?.members.find(({ id }) => id === leaderId);

@@ -1,4 +1,4 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { changeLogEndsSoon } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
@@ -47,10 +47,11 @@ export function recordRestoreTests(
   const { verifyIntervalMs: allowedMs = null, fullIntervalMs = 0 } =
     context.settings.snapshots ?? {};
   const isEarly = changeLogEndsSoon(context) && (ageMs ?? 0) >= fullIntervalMs / 2;
-  const soonerMs = isEarly ? fullIntervalMs : 0;
+  const leadTimeMs = isEarly ? fullIntervalMs : 0;
   // The successor of a snapshot that failed is tested without waiting for the interval.
   const isRetest = latest?.outcome === 'failed' && latest.snapshotId !== newestId;
-  const isDue = allowedMs !== null && (ageMs === null || ageMs + soonerMs >= allowedMs || isRetest);
+  const isDue =
+    allowedMs !== null && (ageMs === null || ageMs + leadTimeMs >= allowedMs || isRetest);
   return withSnapshotFacts(context, {
     proof: latest,
     toProve: isDue ? newestId : null,
@@ -65,6 +66,9 @@ export function recordRestoreTest(
   return withSnapshotFacts(context, { proof, toProve: null, proofFault: null });
 }
 
-export function recordRestoreTestError(context: BackupContext, proofFault: Fault): BackupUpdate {
+export function recordRestoreTestError(
+  context: BackupContext,
+  proofFault: ErrorInfo,
+): BackupUpdate {
   return withSnapshotFacts(context, { proofFault });
 }

@@ -1,4 +1,4 @@
-import { inWords } from '../durations.ts';
+import { formatExactDuration } from '../durations.ts';
 import { defectOf } from './defects.ts';
 import { rollBacksIn } from './roll-back.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
@@ -53,7 +53,7 @@ interface LineageFacts {
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 /** Pruning fewer snapshots than this at once is never refused, whatever share of them it is. */
-const ALARMING_COUNT = 5;
+const MASS_PRUNE_THRESHOLD = 5;
 
 /**
  * Decides which snapshots to keep: all recent ones, then the first of each hour, then the first of
@@ -70,17 +70,17 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
   const verdicts = entries.map((entry): Verdict => {
     const reason = kept.get(entry);
     return reason === undefined
-      ? { id: entry.id, keep: false, reason: whyDropped(entry, policy, facts) }
+      ? { id: entry.id, keep: false, reason: pruneReason(entry, policy, facts) }
       : { id: entry.id, keep: true, reason };
   });
-  const withdrawn = countPrunedEarly(facts, kept);
-  if (force || withdrawn < ALARMING_COUNT || withdrawn * 2 <= entries.length) {
+  const prunedEarly = countPrunedEarly(facts, kept);
+  if (force || prunedEarly < MASS_PRUNE_THRESHOLD || prunedEarly * 2 <= entries.length) {
     const stays = (entry: E2dEntry) => kept.has(entry) && keepsChanges(entry, policy, facts);
     const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !stays(entry));
     return { verdicts, unchained: unchained.map(({ id }) => id), refusal: null };
   }
   const refusal =
-    `Nothing is pruned (S6). The current policy would delete ${withdrawn} of the ` +
+    `Nothing is pruned (S6). The current policy would delete ${prunedEarly} of the ` +
     `${entries.length} snapshots of lineage ${lineage} earlier than the policy under which ` +
     'they were taken.';
   return { verdicts: verdicts.map(keepAfterRefusal), unchained: [], refusal };
@@ -92,24 +92,24 @@ function factsOf(request: RetentionRequest): LineageFacts {
     .filter(isE2dEntry)
     .filter(({ record }) => record.lineage === lineage)
     .sort(byHistory);
-  const sound = own.filter((entry) => defectOf(entry) === null);
+  const intact = own.filter((entry) => defectOf(entry) === null);
   const firsts = (unitMs: number) =>
-    new Set([...firstOfEach(unitMs, own), ...firstOfEach(unitMs, sound)]);
+    new Set([...firstOfEach(unitMs, own), ...firstOfEach(unitMs, intact)]);
   const always = new Map<E2dEntry, string>();
   const stays = (entry: E2dEntry | undefined, reason: string) => {
     if (entry !== undefined && !always.has(entry)) always.set(entry, reason);
   };
   stays(own[0], 'Newest snapshot of its lineage.');
-  stays(sound[0], 'Newest snapshot of its lineage without a known defect.');
-  const proven = own.find(({ proof }) => proof?.outcome === 'proven');
-  stays(proven, 'Newest restore-tested snapshot of its lineage.');
+  stays(intact[0], 'Newest snapshot of its lineage without a known defect.');
+  const verified = own.find(({ proof }) => proof?.outcome === 'proven');
+  stays(verified, 'Newest restore-tested snapshot of its lineage.');
   stays(
     own.find(({ id }) => id === newestVerifiedId),
     'Newest verified snapshot of its lineage.',
   );
-  const going = own.find(({ id }) => chained.has(id));
-  stays(going, 'Newest snapshot with a change log.');
-  for (const { abandoned, since } of [...rollBacksIn(own), ...rollBacksIn(sound)]) {
+  const newestWithLog = own.find(({ id }) => chained.has(id));
+  stays(newestWithLog, 'Newest snapshot with a change log.');
+  for (const { abandoned, since } of [...rollBacksIn(own), ...rollBacksIn(intact)]) {
     stays(abandoned, 'Last snapshot before a rollback.');
     stays(since, 'First snapshot after a rollback.');
   }
@@ -148,8 +148,8 @@ export function agesOf<Dated extends Pick<SnapshotEntry, 'takenAt'>>(
     passedMs += stepMs;
     longestMs = Math.max(longestMs, stepMs);
     // Otherwise a snapshot that is dated in the future would count as new until that date.
-    const mostMs = timeMs > nowMs ? Number.POSITIVE_INFINITY : nowMs - timeMs;
-    ages.set(entry, Math.min(passedMs - longestMs, mostMs));
+    const maxAgeMs = timeMs > nowMs ? Number.POSITIVE_INFINITY : nowMs - timeMs;
+    ages.set(entry, Math.min(passedMs - longestMs, maxAgeMs));
   }
   return ages;
 }
@@ -164,31 +164,35 @@ function firstOfEach(unitMs: number, newestFirst: readonly E2dEntry[]): Iterable
 
 function keptUnder(policy: RetentionPolicy, facts: LineageFacts): ReadonlyMap<E2dEntry, string> {
   const kept = new Map<E2dEntry, string>();
-  const most = policy.count ?? Number.POSITIVE_INFINITY;
+  const maxCount = policy.count ?? Number.POSITIVE_INFINITY;
   for (const entry of facts.entries) {
     const always = facts.always.get(entry);
-    const reason = always ?? (kept.size < most ? whyByAge(entry, policy, facts) : null);
+    const reason = always ?? (kept.size < maxCount ? keepReasonByAge(entry, policy, facts) : null);
     if (reason !== null) kept.set(entry, reason);
   }
   return kept;
 }
 
-function whyByAge(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFacts): string | null {
+function keepReasonByAge(
+  entry: E2dEntry,
+  policy: RetentionPolicy,
+  facts: LineageFacts,
+): string | null {
   const isWithin = (tierMs: number) => isYounger(entry, tierMs, facts);
   if (facts.chained.has(entry.id) && keepsChanges(entry, policy, facts)) {
-    return `Its change log is kept for ${inWords(policy.hourlyMs)}.`;
+    return `Its change log is kept for ${formatExactDuration(policy.hourlyMs)}.`;
   }
   if (isWithin(policy.allMs)) {
     return facts.nowMs - takenAtMs(entry) <= policy.allMs
-      ? `All snapshots of the last ${inWords(policy.allMs)} are kept.`
-      : `Its timestamp is older than ${inWords(policy.allMs)}, but newer snapshots do not ` +
+      ? `All snapshots of the last ${formatExactDuration(policy.allMs)} are kept.`
+      : `Its timestamp is older than ${formatExactDuration(policy.allMs)}, but newer snapshots do not ` +
           'confirm that age yet.';
   }
   if (isWithin(policy.hourlyMs) && facts.firstOfHour.has(entry)) {
-    return `First snapshot of its hour (${hourOf(entry)}), kept for ${inWords(policy.hourlyMs)}.`;
+    return `First snapshot of its hour (${hourOf(entry)}), kept for ${formatExactDuration(policy.hourlyMs)}.`;
   }
   if (isWithin(policy.dailyMs) && facts.firstOfDay.has(entry)) {
-    return `First snapshot of its day (${dayOf(entry)}), kept for ${inWords(policy.dailyMs)}.`;
+    return `First snapshot of its day (${dayOf(entry)}), kept for ${formatExactDuration(policy.dailyMs)}.`;
   }
   return null;
 }
@@ -209,28 +213,28 @@ function isYounger(entry: E2dEntry, tierMs: number, { agesMs }: LineageFacts): b
   return tierMs > 0 && (agesMs.get(entry) ?? 0) <= tierMs;
 }
 
-function whyDropped(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFacts): string {
-  if (whyByAge(entry, policy, facts) !== null) {
+function pruneReason(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFacts): string {
+  if (keepReasonByAge(entry, policy, facts) !== null) {
     return `Only the newest ${policy.count} snapshots are kept.`;
   }
   const isWithin = (tierMs: number) => isYounger(entry, tierMs, facts);
   if (isWithin(policy.hourlyMs)) return `Not the first snapshot of its hour (${hourOf(entry)}).`;
   if (isWithin(policy.dailyMs)) return `Not the first snapshot of its day (${dayOf(entry)}).`;
   const longestMs = Math.max(policy.allMs, policy.hourlyMs, policy.dailyMs);
-  return `Older than ${inWords(longestMs)}.`;
+  return `Older than ${formatExactDuration(longestMs)}.`;
 }
 
 /**
  * Counts the snapshots that would be pruned although the policy they were taken under keeps them.
  */
 function countPrunedEarly(facts: LineageFacts, kept: ReadonlyMap<E2dEntry, string>): number {
-  const under = new Map<string, ReadonlyMap<E2dEntry, string>>();
+  const keptByPolicy = new Map<string, ReadonlyMap<E2dEntry, string>>();
   return facts.entries.filter((entry) => {
     const { retention } = entry.record;
     const name = JSON.stringify(retention);
-    const promised = under.get(name) ?? keptUnder(retention, facts);
-    under.set(name, promised);
-    return promised.has(entry) && !kept.has(entry);
+    const keptOriginally = keptByPolicy.get(name) ?? keptUnder(retention, facts);
+    keptByPolicy.set(name, keptOriginally);
+    return keptOriginally.has(entry) && !kept.has(entry);
   }).length;
 }
 

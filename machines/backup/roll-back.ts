@@ -1,7 +1,7 @@
 import { defectOf } from './defects.ts';
 import { currentLineage } from './lineages.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
-import { type E2dEntry, goesBack, isE2dEntry, takenAtMs } from './snapshot-order.ts';
+import { type E2dEntry, isE2dEntry, isRollbackBetween, takenAtMs } from './snapshot-order.ts';
 
 /** A cluster continued from an older state, because its disks were reverted to an older copy. */
 export interface RollBack {
@@ -16,9 +16,11 @@ const rollbackWarningMs = 7 * 86_400_000;
 
 /** Finds all rollbacks in a cluster's history, latest first. */
 export function rollBacksIn(newestFirst: readonly E2dEntry[]): readonly RollBack[] {
-  return newestFirst.flatMap((since, place) => {
-    const abandoned = newestFirst[place + 1];
-    return abandoned !== undefined && goesBack(since, abandoned) ? [{ abandoned, since }] : [];
+  return newestFirst.flatMap((since, index) => {
+    const abandoned = newestFirst[index + 1];
+    return abandoned !== undefined && isRollbackBetween(since, abandoned)
+      ? [{ abandoned, since }]
+      : [];
   });
 }
 
@@ -33,8 +35,10 @@ export function recentRollBack(
 ): RollBack | null {
   const current = currentLineage(entries, lineage);
   if (current.kind === 'ambiguous') return null;
-  const sound = current.order.map(({ entry }) => entry).filter((entry) => defectOf(entry) === null);
-  const [latest] = rollBacksIn(sound.filter(isE2dEntry));
+  const intact = current.order
+    .map(({ entry }) => entry)
+    .filter((entry) => defectOf(entry) === null);
+  const [latest] = rollBacksIn(intact.filter(isE2dEntry));
   return latest !== undefined && nowMs - takenAtMs(latest.since) <= rollbackWarningMs
     ? latest
     : null;

@@ -67,7 +67,7 @@ export interface TakenSnapshot {
   /** Absent in event logs of earlier versions. */
   readonly raftIndex?: number;
   /**
-   * The snapshot's voters, in the format of `electorateOf`. Absent in event logs of earlier
+   * The snapshot's voters, in the format of `votersKeyOf`. Absent in event logs of earlier
    * versions.
    */
   readonly electorate?: string;

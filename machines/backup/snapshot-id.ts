@@ -21,21 +21,21 @@ export function parseSnapshotId(id: string): SnapshotIdParts | null {
   return { takenAtMs, revision: Number(revision), suffix };
 }
 
-const ownData = 'data-of-';
+const ownDataPrefix = 'data-of-';
 
 /** Returns the id of a snapshot made from a member's own data, to rebuild its cluster (S15). */
 export function ownDataId(memberId: string): string {
-  return `${ownData}${memberId}`;
+  return `${ownDataPrefix}${memberId}`;
 }
 
 /** Tells whether a snapshot was made from a member's own data. It is then in no backup store. */
 export function isOwnData(id: string): boolean {
-  return id.startsWith(ownData);
+  return id.startsWith(ownDataPrefix);
 }
 
 /** Returns the member whose own data a snapshot was made from, or null for a stored snapshot. */
 export function ownerOfData(id: string): string | null {
-  return isOwnData(id) ? id.slice(ownData.length) : null;
+  return isOwnData(id) ? id.slice(ownDataPrefix.length) : null;
 }
 
 /**
@@ -53,7 +53,7 @@ export function parseRestorePointName(name: string) {
 }
 
 /** Returns the random suffix of an id, which is enough to identify it within its lineage. */
-export function markOf(id: string): string {
+export function snapshotIdSuffix(id: string): string {
   return id.slice(-6);
 }
 

@@ -42,7 +42,7 @@ export function snapshotBeforeChange(context: ClusterView<'pid'>): EffectInput<'
   const { identity, settings } = context;
   return {
     trigger: 'before-change',
-    lineage: lineageOfAnswering(context) ?? identity.lineage ?? '',
+    lineage: reachableClusterLineage(context) ?? identity.lineage ?? '',
     endpoints: [...(context.pid === null ? [] : [settings.clientUrl]), ...otherEndpoints(context)],
     clusterId: clusterToJoin(context),
     requiredSize: identity.requiredSize,
@@ -55,7 +55,7 @@ export function snapshotBeforeChange(context: ClusterView<'pid'>): EffectInput<'
  * A cluster that was just restored briefly shows the old cluster's record. Its members already know
  * the new lineage, and no snapshot is taken until the record agrees (S5).
  */
-function lineageOfAnswering({ answer, peers }: ClusterView): string | null {
+function reachableClusterLineage({ answer, peers }: ClusterView): string | null {
   if (answer.kind !== 'answers') return null;
   const members = peers.filter(
     ({ liveness, peerUrl }) =>
@@ -76,12 +76,12 @@ export function knownMachines({
   peers,
   settings,
 }: Pick<NodeContext, 'peers' | 'settings'>): Pick<EffectInput<'takeSnapshot'>, 'machines'> {
-  const living = peers.filter(({ liveness }) => liveness === 'alive');
-  const known = [settings, ...living].map(({ peerUrl, machine = '' }) => [peerUrl, machine]);
+  const alivePeers = peers.filter(({ liveness }) => liveness === 'alive');
+  const known = [settings, ...alivePeers].map(({ peerUrl, machine = '' }) => [peerUrl, machine]);
   return known.every(([, machine]) => machine === '')
     ? {}
     : { machines: Object.fromEntries(known) };
 }
 
 /** A membership change goes ahead without its snapshot after this time (S19). */
-export const securingDeadlineMs = 30_000;
+export const preChangeSnapshotTimeoutMs = 30_000;

@@ -47,22 +47,25 @@ export function areInSameHistory({ record: a }: E2dEntry, { record: b }: E2dEntr
  * Tells whether a cluster was rolled back between a snapshot and the previous one. The ordinal also
  * grows, by a larger step, when a snapshot was unreadable. Then only the position shows a rollback.
  */
-export function goesBack({ record: since }: E2dEntry, { record: before }: E2dEntry): boolean {
+export function isRollbackBetween(
+  { record: since }: E2dEntry,
+  { record: before }: E2dEntry,
+): boolean {
   const steps = since.lineage === before.lineage ? since.ordinal - before.ordinal : 0;
   return steps === 1 || (steps > 1 && isBehind(since, before));
 }
 
 /** Returns the newest snapshot and those before it, back to the last restore or rollback. */
 export function latestHistory(newestFirst: readonly E2dEntry[]): readonly E2dEntry[] {
-  const end = newestFirst.findIndex((since, place) => {
-    const before = newestFirst[place + 1];
-    return before?.record.lineage !== since.record.lineage || goesBack(since, before);
+  const end = newestFirst.findIndex((since, index) => {
+    const before = newestFirst[index + 1];
+    return before?.record.lineage !== since.record.lineage || isRollbackBetween(since, before);
   });
   return newestFirst.slice(0, end + 1);
 }
 
 /** Groups the snapshots that e2d took by lineage, the newest first. */
-export function histories(
+export function snapshotsByLineage(
   entries: readonly SnapshotEntry[],
 ): ReadonlyMap<string, readonly E2dEntry[]> {
   const lineages = new Map<string, E2dEntry[]>();
@@ -76,16 +79,16 @@ export function histories(
 }
 
 /** Sorts snapshots, the latest first: within a lineage by history, and lineages by time. */
-export function inOrder(entries: readonly SnapshotEntry[]): readonly SnapshotEntry[] {
+export function sortSnapshots(entries: readonly SnapshotEntry[]): readonly SnapshotEntry[] {
   const others = entries.filter((entry) => !isE2dEntry(entry)).sort(byTime);
-  const lines = [others, ...histories(entries).values()]
+  const lines = [others, ...snapshotsByLineage(entries).values()]
     .filter((line) => line.length > 0)
     .map((line) => ({ line, next: 0 }));
   const headOf = ({ line, next }: (typeof lines)[number]) => line[next] as SnapshotEntry;
   const ordered: SnapshotEntry[] = [];
   while (ordered.length < entries.length) {
-    const left = lines.filter(({ line, next }) => next < line.length);
-    const latest = left.reduce((a, b) => (byTime(headOf(a), headOf(b)) <= 0 ? a : b));
+    const remaining = lines.filter(({ line, next }) => next < line.length);
+    const latest = remaining.reduce((a, b) => (byTime(headOf(a), headOf(b)) <= 0 ? a : b));
     ordered.push(headOf(latest));
     latest.next += 1;
   }

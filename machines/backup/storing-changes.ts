@@ -1,8 +1,8 @@
 import type { NodeContext } from '../context.ts';
 import type { NodeEffects, NodeObservers } from '../effects.ts';
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import { because } from '../runtime/effect-input.ts';
-import { changesAreWanted, whyChangeLogEnded } from './change-log.ts';
+import { changeLogIsEnabled, whyChangeLogEnded } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
 import type { ChangeFacts } from './facts.ts';
 import { snapshotsAreOurs } from './responsibility.ts';
@@ -10,15 +10,15 @@ import type { FollowedChanges, StoredChanges } from './snapshot-facts.ts';
 
 export function changeLogIsDue(context: BackupContext): boolean {
   const { last } = context.backup;
-  const isThere = last !== null && whyChangeLogEnded(context) === null;
-  return changesAreWanted(context) && isThere && snapshotsAreOurs(context);
+  const hasOpenLog = last !== null && whyChangeLogEnded(context) === null;
+  return changeLogIsEnabled(context) && hasOpenLog && snapshotsAreOurs(context);
 }
 
 /** Also true after a new full snapshot, because the change log then restarts from there. */
 export function changeLogMustStop(context: BackupContext): boolean {
   const { followed } = context.changes ?? {};
-  const isAnother = followed !== undefined && followed.snapshotId !== context.backup.last?.id;
-  return isAnother || !changeLogIsDue(context);
+  const hasNewSnapshot = followed !== undefined && followed.snapshotId !== context.backup.last?.id;
+  return hasNewSnapshot || !changeLogIsDue(context);
 }
 
 export function changesAreReady({ changes }: BackupContext): boolean {
@@ -80,6 +80,6 @@ export function recordStoredChanges(
   };
 }
 
-export function recordChangesError(context: BackupContext, fault: Fault): BackupUpdate {
+export function recordChangesError(context: BackupContext, fault: ErrorInfo): BackupUpdate {
   return withChangeFacts(context, { fault, failures: (context.changes?.failures ?? 0) + 1 });
 }

@@ -1,13 +1,13 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import { ownStatus } from '../member/status.ts';
-import { electorateOf } from '../quorum.ts';
+import { votersKeyOf } from '../quorum.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import {
-  changesAreWanted,
-  changesSuffice,
+  changeLogIsEnabled,
+  changeLogIsSufficient,
   recentReplacements,
-  whyToReplace,
+  replacementReason,
 } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
 import { noBackup, type SnapshotFacts } from './facts.ts';
@@ -27,22 +27,22 @@ export function snapshotIsDue(context: BackupContext): boolean {
     if ((context.probe?.scheduledAtMs ?? 0) > last.atMs) return true;
     // An early snapshot is only a substitute for a change log that is failing.
     const ageMs = (context.observedAtMs ?? 0) - last.atMs;
-    if (!changesAreWanted(context) || ageMs < leastOutOfTurnMs) return false;
+    if (!changeLogIsEnabled(context) || ageMs < minUnscheduledGapMs) return false;
   }
-  if (changesSuffice(context)) return false;
+  if (changeLogIsSufficient(context)) return false;
   const now = ownStatus(context);
   if (now && now.revision !== last.revision) return true;
   if (now && now.raftAppliedIndex !== (last.raftIndex ?? now.raftAppliedIndex)) return true;
   const intervalMs = context.settings.snapshots?.intervalMs ?? 0;
-  const patienceMs = Math.min(restingIntervals * intervalMs, longestRestMs);
-  return (context.observedAtMs ?? 0) - last.atMs >= patienceMs;
+  const maxIdleMs = Math.min(idleIntervals * intervalMs, idleLimitMs);
+  return (context.observedAtMs ?? 0) - last.atMs >= maxIdleMs;
 }
 
-const leastOutOfTurnMs = 60_000;
+const minUnscheduledGapMs = 60_000;
 
-const restingIntervals = 10;
+const idleIntervals = 10;
 
-const longestRestMs = 3_600_000;
+const idleLimitMs = 3_600_000;
 
 /**
  * A member that the latest snapshot does not list would not be missed after a total loss (S2). It
@@ -52,7 +52,7 @@ export function votersHaveChanged(context: BackupContext): boolean {
   const { observation, observedAtMs, backup } = context;
   const { electorate, atMs } = backup.last ?? {};
   if (electorate === undefined || atMs === undefined || observation === null) return false;
-  return (observedAtMs ?? 0) > atMs && electorate !== electorateOf(observation.members);
+  return (observedAtMs ?? 0) > atMs && electorate !== votersKeyOf(observation.members);
 }
 
 const prunePauseMs = 3_600_000;
@@ -68,7 +68,7 @@ export function storeIsFull({ backup }: BackupContext): boolean {
 }
 
 export function snapshotIsToBeReplaced(context: BackupContext): boolean {
-  return whyToReplace(context) !== null;
+  return replacementReason(context) !== null;
 }
 
 export function logIsSuperseded(_: BackupContext, { isSuperseded }: FollowedChanges): boolean {
@@ -101,11 +101,11 @@ export function snapshotRetryMs(context: BackupContext): number {
 export function nextSnapshotRequest(context: BackupContext): EffectInput<'takeSnapshot'> {
   const { settings, backup } = context;
   const mayContinue = settings.snapshots?.backupDelayMs !== undefined && backup.last === null;
-  const replaces = whyToReplace(context) === null ? undefined : backup.last?.id;
+  const replaces = replacementReason(context) === null ? undefined : backup.last?.id;
   return {
     ...snapshotRequest(context),
     ...(mayContinue && { mayContinue }),
-    ...(changesAreWanted(context) && { startsLog: true }),
+    ...(changeLogIsEnabled(context) && { startsLog: true }),
     ...(replaces !== undefined && {
       replaces,
       ...because('S6', 'the change log has to restart, or a restore test failed'),
@@ -130,11 +130,11 @@ export function withSnapshotFacts(
 export function recordSnapshot(context: BackupContext, last: TakenSnapshot): BackupUpdate {
   const { replacements: _, ...backup } = context.backup;
   const count =
-    whyToReplace(context) === null ? {} : { replacements: recentReplacements(context) + 1 };
+    replacementReason(context) === null ? {} : { replacements: recentReplacements(context) + 1 };
   return { backup: { ...backup, ...count, last, failures: 0, fault: null } };
 }
 
-export function recordSnapshotError(context: BackupContext, fault: Fault): BackupUpdate {
+export function recordSnapshotError(context: BackupContext, fault: ErrorInfo): BackupUpdate {
   return withSnapshotFacts(context, { fault, failures: context.backup.failures + 1 });
 }
 

@@ -1,4 +1,4 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { CertificateFacts, CertificateReading, RotationWork } from './facts.ts';
@@ -63,11 +63,11 @@ export function rotationRequest({
   const work = certificates.reading?.rotation?.work ?? 'trust-both';
   return {
     work,
-    ...because('S14', `a CA rotation is in progress, and this node must ${words[work]}`),
+    ...because('S14', `a CA rotation is in progress, and this node must ${stepDescriptions[work]}`),
   };
 }
 
-const words: Readonly<Record<RotationWork, string>> = {
+const stepDescriptions: Readonly<Record<RotationWork, string>> = {
   'trust-both': 'trust both the old and the new CA',
   'take-certificates': 'switch to certificates from the new CA',
   'drop-old': 'stop trusting the old CA',
@@ -75,7 +75,7 @@ const words: Readonly<Record<RotationWork, string>> = {
 };
 
 /** Returns an update that changes only the given facts about certificates. */
-function known(
+function withCertificateFacts(
   { certificates }: CertificatesContext,
   update: Partial<CertificateFacts['certificates']>,
 ): CertificatesUpdate {
@@ -86,41 +86,50 @@ export function recordCertificates(
   context: CertificatesContext,
   reading: CertificateReading,
 ): CertificatesUpdate {
-  return known(context, { reading });
+  return withCertificateFacts(context, { reading });
 }
 
 /** Marks this node's rotation step as done. The next reading shows what remains. */
 export function recordRotation(context: CertificatesContext): CertificatesUpdate {
   const { reading } = context.certificates;
   const rotation = reading?.rotation ? { work: null } : null;
-  return known(context, { reading: reading && { ...reading, rotation }, fault: null });
+  return withCertificateFacts(context, {
+    reading: reading && { ...reading, rotation },
+    fault: null,
+  });
 }
 
 export function recordRenewal(context: CertificatesContext): CertificatesUpdate {
   const { reading } = context.certificates;
-  return known(context, { reading: reading && { ...reading, due: [] }, fault: null });
+  return withCertificateFacts(context, {
+    reading: reading && { ...reading, due: [] },
+    fault: null,
+  });
 }
 
 /** Forgets the CAs that a stopped etcd trusted, because the next process loads its own. */
 export function forgetLoadedCas(context: CertificatesContext): CertificatesUpdate {
   const { reading } = context.certificates;
-  return known(context, { reading: reading && { ...reading, inEtcd: null } });
+  return withCertificateFacts(context, { reading: reading && { ...reading, inEtcd: null } });
 }
 
 export function setActivity(
   context: CertificatesContext,
   activity: CertificateFacts['certificates']['activity'],
 ): CertificatesUpdate {
-  return known(context, { activity });
+  return withCertificateFacts(context, { activity });
 }
 
-export function recordRenewalError(context: CertificatesContext, fault: Fault): CertificatesUpdate {
-  return known(context, { fault });
+export function recordRenewalError(
+  context: CertificatesContext,
+  fault: ErrorInfo,
+): CertificatesUpdate {
+  return withCertificateFacts(context, { fault });
 }
 
 export function recordRotationError(
   context: CertificatesContext,
-  fault: Fault,
+  fault: ErrorInfo,
 ): CertificatesUpdate {
-  return known(context, { fault: { ...fault, work: 'rotation' } });
+  return withCertificateFacts(context, { fault: { ...fault, work: 'rotation' } });
 }

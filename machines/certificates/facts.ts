@@ -1,4 +1,4 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 
 /** The next change to this node's files during a CA rotation. */
 export type RotationWork = 'trust-both' | 'take-certificates' | 'drop-old' | 'drop-new';
@@ -29,13 +29,13 @@ export interface CertificateFacts {
   readonly certificates: {
     readonly reading: CertificateReading | null;
     /** The last failure, until a renewal or a rotation step succeeds. */
-    readonly fault: CertificateFault | null;
+    readonly fault: CertificateError | null;
     /** A rolling restart waits while files are being changed, but not while that is blocked. */
     readonly activity: 'idle' | 'working' | 'blocked';
   };
 }
 
-interface CertificateFault extends Fault {
+interface CertificateError extends ErrorInfo {
   /** Set if the failure was in a CA rotation step rather than in a renewal. */
   readonly work?: 'rotation';
 }

@@ -1,5 +1,5 @@
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
-import { onObserverBroken, withError, withField } from '../runtime/params.ts';
+import { onObserverError, withError, withField } from '../runtime/params.ts';
 import {
   certificatesContext,
   forgetLoadedCas,
@@ -40,7 +40,7 @@ const active = chart.createStateConfig({
     id: 'observeCertificates',
     src: 'observeCertificates',
     input: null,
-    onError: onObserverBroken,
+    onError: onObserverError,
   },
   on: { 'certificates.read': { actions: withField('recordCertificates', 'reading') } },
   states: {

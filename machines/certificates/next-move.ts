@@ -22,7 +22,7 @@ export interface RotationInPhase {
 }
 
 /** What a member last reported about its progress in a CA rotation. */
-export interface ReportedPart {
+export interface MemberRotationReport {
   /** The rotation and phase of the report. Null if there is no readable report. */
   readonly reportedIn: RotationInPhase | null;
   readonly standing: RotationProgress | null;
@@ -30,7 +30,7 @@ export interface ReportedPart {
   readonly reissuable: readonly ToReissue[];
 }
 
-export type RotationMove =
+export type RotationAction =
   | { readonly kind: 'wait' }
   | { readonly kind: 'reissue'; readonly certificates: readonly ToReissue[] }
   | { readonly kind: 'advance'; readonly to: RotationPhase };
@@ -41,7 +41,7 @@ export type RotationMove =
  */
 export function reportedStep(
   { id, phase }: RotationInPhase,
-  { reportedIn, standing }: Omit<ReportedPart, 'reissuable'>,
+  { reportedIn, standing }: Omit<MemberRotationReport, 'reissuable'>,
 ): RotationStep | 'unheard' {
   const isFresh = reportedIn?.id === id && reportedIn.phase === phase;
   return isFresh && standing !== null ? stepOf(standing, phase) : 'unheard';
@@ -51,14 +51,14 @@ export function reportedStep(
  * Returns the next action for the holder of the new CA's key. A phase ends only when every member
  * has reported that it is done.
  */
-export function nextMove(
+export function nextRotationAction(
   rotation: RotationInPhase,
-  members: readonly ReportedPart[],
-): RotationMove {
+  members: readonly MemberRotationReport[],
+): RotationAction {
   const to = phaseAfter(rotation.phase);
   if (to === null) return { kind: 'wait' };
-  const isOver = members.every((member) => reportedStep(rotation, member) === 'done');
-  if (isOver) return { kind: 'advance', to };
+  const isPhaseDone = members.every((member) => reportedStep(rotation, member) === 'done');
+  if (isPhaseDone) return { kind: 'advance', to };
   const wanted = members.flatMap(({ reissuable }) => reissuable);
   const certificates = [...new Map(wanted.map((one) => [one.fingerprint, one])).values()];
   return certificates.length === 0 ? { kind: 'wait' } : { kind: 'reissue', certificates };
@@ -68,10 +68,13 @@ export function nextMove(
  * Tells whether the old CA may be dropped: every member presents certificates from the new CA, so
  * clients can be given new ones too.
  */
-export function mayDropOldCa(rotation: RotationInPhase, members: readonly ReportedPart[]): boolean {
+export function mayDropOldCa(
+  rotation: RotationInPhase,
+  members: readonly MemberRotationReport[],
+): boolean {
   const { phase } = rotation;
   return (
     phase !== 'trust-both' &&
-    (phase !== 'reissue' || nextMove(rotation, members).kind === 'advance')
+    (phase !== 'reissue' || nextRotationAction(rotation, members).kind === 'advance')
   );
 }

@@ -34,7 +34,7 @@ export interface RotationProgress {
 /** A node's next step in the current phase, or `done`. */
 export type RotationStep = 'files' | 'etcd' | 'certificates' | 'done';
 
-const wanted = {
+const desiredTrust = {
   'trust-both': 'both',
   reissue: 'both',
   'drop-old': 'new',
@@ -43,7 +43,7 @@ const wanted = {
   aborted: 'old',
 } as const satisfies Record<RotationPhase, Trust>;
 
-const following = {
+const nextPhase = {
   'trust-both': 'reissue',
   reissue: 'drop-old',
   'drop-old': 'done',
@@ -52,7 +52,7 @@ const following = {
 
 /** Returns the phase that follows once every member is done, or null after a final phase. */
 export function phaseAfter(phase: RotationPhase): RotationPhase | null {
-  return phase === 'done' || phase === 'aborted' ? null : following[phase];
+  return phase === 'done' || phase === 'aborted' ? null : nextPhase[phase];
 }
 
 /** Tells whether nodes still have work to do for the rotation. */
@@ -74,24 +74,24 @@ export function stepOf(progress: RotationProgress, phase: RotationPhase): Rotati
  * only once both its files and its running etcd trust them, because its own e2d must accept them
  * too.
  */
-export function rotationWork(phase: RotationPhase, mine: RotationProgress): RotationWork | null {
+export function rotationWork(phase: RotationPhase, own: RotationProgress): RotationWork | null {
   switch (phase) {
     case 'trust-both':
-      return areFilesDone(mine, phase) ? null : 'trust-both';
+      return areFilesDone(own, phase) ? null : 'trust-both';
     case 'reissue':
-      if (!areFilesDone(mine, phase)) return 'trust-both';
-      return isEtcdDone(mine, phase) && !areCertificatesDone(mine, phase)
+      if (!areFilesDone(own, phase)) return 'trust-both';
+      return isEtcdDone(own, phase) && !areCertificatesDone(own, phase)
         ? 'take-certificates'
         : null;
     case 'drop-old':
-      if (!areCertificatesDone(mine, phase)) return 'take-certificates';
-      return areFilesDone(mine, phase) ? null : 'drop-old';
+      if (!areCertificatesDone(own, phase)) return 'take-certificates';
+      return areFilesDone(own, phase) ? null : 'drop-old';
     // A member that was down still has old files, which trust the CA that all others have dropped.
     case 'done':
-      return areFilesDone(mine, phase) || !areCertificatesDone(mine, phase) ? null : 'drop-old';
+      return areFilesDone(own, phase) || !areCertificatesDone(own, phase) ? null : 'drop-old';
     case 'abort':
     case 'aborted':
-      return areFilesDone(mine, phase) || !areCertificatesDone(mine, phase) ? null : 'drop-new';
+      return areFilesDone(own, phase) || !areCertificatesDone(own, phase) ? null : 'drop-new';
   }
 }
 
@@ -99,7 +99,7 @@ export function rotationWork(phase: RotationPhase, mine: RotationProgress): Rota
 export type RotationDemand = { readonly work: RotationWork | null } | null;
 
 /** What else a node knows about its own part in the rotation. */
-export interface OwnPart {
+export interface OwnRotationState {
   /** True once the node has reported that it dropped the outgoing CA. */
   readonly hasFinished: boolean;
   /** True if new certificates are ready for the node. */
@@ -108,10 +108,10 @@ export interface OwnPart {
 
 export function rotationDemand(
   phase: RotationPhase,
-  mine: RotationProgress,
-  { hasFinished, isReissued }: OwnPart,
+  own: RotationProgress,
+  { hasFinished, isReissued }: OwnRotationState,
 ): RotationDemand {
-  const work = rotationWork(phase, mine);
+  const work = rotationWork(phase, own);
   if (!isUnderWay(phase) && (work === null || hasFinished)) return null;
   return { work: work === 'take-certificates' && !isReissued ? null : work };
 }
@@ -119,10 +119,10 @@ export function rotationDemand(
 /** Tells whether a CA that the cluster has dropped is back in this node's files. */
 export function isDroppedCaBack(
   phase: RotationPhase,
-  mine: RotationProgress,
-  { hasFinished }: Pick<OwnPart, 'hasFinished'>,
+  own: RotationProgress,
+  { hasFinished }: Pick<OwnRotationState, 'hasFinished'>,
 ): boolean {
-  return !isUnderWay(phase) && hasFinished && rotationWork(phase, mine) !== null;
+  return !isUnderWay(phase) && hasFinished && rotationWork(phase, own) !== null;
 }
 
 /**
@@ -130,8 +130,10 @@ export function isDroppedCaBack(
  * finished rotation needs nothing more from it. If that CA returns later, it is taken as
  * deliberate.
  */
-export function hasDroppedOutgoingCa(phase: RotationPhase, mine: RotationProgress): boolean {
-  return wanted[phase] !== 'both' && areFilesDone(mine, phase) && areCertificatesDone(mine, phase);
+export function hasDroppedOutgoingCa(phase: RotationPhase, own: RotationProgress): boolean {
+  return (
+    desiredTrust[phase] !== 'both' && areFilesDone(own, phase) && areCertificatesDone(own, phase)
+  );
 }
 
 /**
@@ -143,17 +145,17 @@ export function isPastRotationAbort({ files, certificates }: RotationProgress): 
 }
 
 function areFilesDone({ files }: RotationProgress, phase: RotationPhase): boolean {
-  return isAll(files, phase);
+  return allMatchPhase(files, phase);
 }
 
 /** The running etcd read its CA files when it started. */
 function isEtcdDone({ etcd }: RotationProgress, phase: RotationPhase): boolean {
-  return etcd !== null && isAll(etcd, phase);
+  return etcd !== null && allMatchPhase(etcd, phase);
 }
 
 function areCertificatesDone({ certificates }: RotationProgress, phase: RotationPhase): boolean {
   if (phase === 'trust-both') return true;
-  const unwanted = wanted[phase] === 'old' ? 'new' : 'old';
+  const unwanted = desiredTrust[phase] === 'old' ? 'new' : 'old';
   return !certificates.includes(unwanted) && !certificates.includes('unread');
 }
 
@@ -161,7 +163,7 @@ function areCertificatesDone({ certificates }: RotationProgress, phase: Rotation
  * A member may already trust only the new CA, because it was down and was given new files, or after
  * a restore during the rotation. Such a member is ahead, and must not block the others.
  */
-function isAll(lists: readonly Trust[], phase: RotationPhase): boolean {
-  const isAhead = (list: Trust) => wanted[phase] === 'both' && list === 'new';
-  return lists.every((list) => list === wanted[phase] || list === 'neither' || isAhead(list));
+function allMatchPhase(lists: readonly Trust[], phase: RotationPhase): boolean {
+  const isAhead = (list: Trust) => desiredTrust[phase] === 'both' && list === 'new';
+  return lists.every((list) => list === desiredTrust[phase] || list === 'neither' || isAhead(list));
 }

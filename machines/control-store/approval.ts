@@ -31,10 +31,10 @@ function approvalIn(
   if (peers.some(({ data, status }) => status === 'running' || data === 'readable')) return null;
   const now = { ...context, ...recordBackupStore(context, reading) };
   const lineage = reading.origin?.lineage ?? identity.lineage;
-  const isAtStake = ['S2', 'S29'].includes(makeDecision(now).decision?.rule ?? '');
-  if (isAtStake && command.lineage !== lineage) return null;
-  const order = { kind: 'approve', snapshotId: command.backup, lineage } as const;
-  return refuseRestoreRequest(now, order) === null ? order : null;
+  const risksDataLoss = ['S2', 'S29'].includes(makeDecision(now).decision?.rule ?? '');
+  if (risksDataLoss && command.lineage !== lineage) return null;
+  const request = { kind: 'approve', snapshotId: command.backup, lineage } as const;
+  return refuseRestoreRequest(now, request) === null ? request : null;
 }
 
 /** A command has arrived that names the backup to restore a lost cluster from (S4). */
@@ -46,6 +46,6 @@ export function acceptApproval(
   context: SupervisorContext,
   reading: StoreReading,
 ): SupervisorUpdate {
-  const order = approvalIn(context, reading);
-  return order === null ? {} : acceptRequest(context, order);
+  const request = approvalIn(context, reading);
+  return request === null ? {} : acceptRequest(context, request);
 }

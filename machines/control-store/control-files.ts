@@ -1,4 +1,4 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 
 /** The desired state of a cluster, as etcd-manager's tools write it to the backup store. */
 export interface ClusterSpec {
@@ -57,4 +57,4 @@ export type ControlReading =
       readonly restoredFrom?: string;
     }
   /** The files could not be read. */
-  | Fault;
+  | ErrorInfo;

@@ -1,4 +1,4 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
 import { isResponsibleNode, isSettled, ownStatus } from '../member/status.ts';
 import { message } from '../messages.ts';
@@ -6,7 +6,7 @@ import { refuseRestoreRequest, requestView } from '../restore-requests/refuse-re
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { ControlReading } from './control-files.ts';
-import { judgeControl, nothingToDo } from './next-step.ts';
+import { nextControlStep, nothingToDo } from './next-step.ts';
 
 export const controlContext = defineContext({
   publishes: { control: undefined },
@@ -20,8 +20,8 @@ type ControlUpdate = UpdateOf<typeof controlContext>;
 /** Control files are enabled, and this is the one node that handles them for the cluster. */
 export function controlIsOurs(context: ControlContext): boolean {
   const { settings, identity } = context;
-  const isWanted = settings.snapshots?.controlStore === true && identity.lineage !== null;
-  return isWanted && identity.plan === null && isSettled(context) && isResponsibleNode(context);
+  const isEnabled = settings.snapshots?.controlStore === true && identity.lineage !== null;
+  return isEnabled && identity.plan === null && isSettled(context) && isResponsibleNode(context);
 }
 
 export function controlIsNotOurs(context: ControlContext): boolean {
@@ -53,11 +53,11 @@ export function recordControlFiles(
   context: ControlContext,
   reading: ControlReading,
 ): ControlUpdate {
-  const control = judgeControl(reading, {
+  const control = nextControlStep(reading, {
     lineage: context.identity.lineage ?? '',
     ancestors: ancestorsOf(context.identity).map(({ lineage }) => lineage),
     version: lowestVersion(context),
-    refuse: (order) => refuseRestoreRequest(context, order),
+    refuse: (request) => refuseRestoreRequest(context, request),
   });
   return { control };
 }
@@ -74,7 +74,7 @@ export function forgetControl(_: ControlContext): ControlUpdate {
   return { control: nothingToDo };
 }
 
-export function recordControlError(_: ControlContext, fault: Fault): ControlUpdate {
+export function recordControlError(_: ControlContext, fault: ErrorInfo): ControlUpdate {
   return { control: { step: null, problem: fault.message.replace(/\.$/, '') } };
 }
 

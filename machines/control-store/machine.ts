@@ -1,5 +1,5 @@
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
-import { onObserverBroken, withError, withField } from '../runtime/params.ts';
+import { onObserverError, withError, withField } from '../runtime/params.ts';
 import {
   controlContext,
   controlHasWork,
@@ -39,7 +39,7 @@ const active = chart.createStateConfig({
         id: 'observeControl',
         src: 'observeControl',
         input: ({ context }) => ({ lineage: context.identity.lineage ?? '' }),
-        onError: onObserverBroken,
+        onError: onObserverError,
       },
       on: {
         'control.read': {

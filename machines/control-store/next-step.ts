@@ -1,4 +1,4 @@
-import type { Fault, OperatorRestoreRequest } from '../facts.ts';
+import type { ErrorInfo, OperatorRestoreRequest } from '../facts.ts';
 import type {
   AgreedSpec,
   ClusterSpec,
@@ -58,34 +58,42 @@ export interface ControlledCluster {
 export const nothingToDo: ControlVerdict = { step: null, problem: null };
 
 /** Decides on the next step. An unreadable file never counts as a request (S1). */
-export function judgeControl(reading: ControlReading, cluster: ControlledCluster): ControlVerdict {
-  if (isFault(reading)) return held(`they cannot be read (${reading.message})`);
+export function nextControlStep(
+  reading: ControlReading,
+  cluster: ControlledCluster,
+): ControlVerdict {
+  if (isReadError(reading)) return blocked(`they cannot be read (${reading.message})`);
   const { files, agreed, ordered, restoredFrom = null } = reading;
   const { owner = cluster.lineage } = files;
   // A cluster that was restored by one of these commands is the one that the files are for.
-  const isMeant = agreed === null && files.commands.some(({ backup }) => backup === restoredFrom);
-  if (owner !== null && !isMeant && ![cluster.lineage, ...cluster.ancestors].includes(owner)) {
-    return held(foreignControlFilesMessage(owner));
+  const wasRestoredByCommand =
+    agreed === null && files.commands.some(({ backup }) => backup === restoredFrom);
+  if (
+    owner !== null &&
+    !wasRestoredByCommand &&
+    ![cluster.lineage, ...cluster.ancestors].includes(owner)
+  ) {
+    return blocked(foreignControlFilesMessage(owner));
   }
-  if (owner !== cluster.lineage) return toDo({ kind: 'claim' });
-  if (agreed === null) return toDo({ kind: 'begin', commands: files.commands, restoredFrom });
-  if (!files.isMarkedCreated) return toDo({ kind: 'mark' });
+  if (owner !== cluster.lineage) return withStep({ kind: 'claim' });
+  if (agreed === null) return withStep({ kind: 'begin', commands: files.commands, restoredFrom });
+  if (!files.isMarkedCreated) return withStep({ kind: 'mark' });
   const [command] = files.commands;
-  if (command !== undefined) return toDo(answerTo(command, cluster));
+  if (command !== undefined) return withStep(stepForCommand(command, cluster));
   const etcdVersion = ordered.etcdVersion || cluster.version;
   if (etcdVersion === '') return nothingToDo;
-  return judgeSpec(files, agreed, { ...ordered, etcdVersion });
+  return reconcileSpec(files, agreed, { ...ordered, etcdVersion });
 }
 
-function isFault(reading: ControlReading): reading is Fault {
+function isReadError(reading: ControlReading): reading is ErrorInfo {
   return 'code' in reading;
 }
 
-function toDo(step: ControlStep): ControlVerdict {
+function withStep(step: ControlStep): ControlVerdict {
   return { step, problem: null };
 }
 
-function held(problem: string): ControlVerdict {
+function blocked(problem: string): ControlVerdict {
   return { step: null, problem };
 }
 
@@ -102,7 +110,10 @@ function foreignControlFilesMessage(owner: string): string {
 }
 
 /** S2: a rollback of a running cluster must name the lineage that it discards. */
-function answerTo(command: ControlCommand, { lineage, refuse }: ControlledCluster): ControlStep {
+function stepForCommand(
+  command: ControlCommand,
+  { lineage, refuse }: ControlledCluster,
+): ControlStep {
   const { backup } = command;
   if (command.lineage === null) {
     const why =
@@ -122,31 +133,31 @@ type Field = (typeof fields)[number];
 /** Which side has the more recent value of a field. */
 type Side = 'same' | 'file' | 'cluster' | 'both';
 
-function judgeSpec(
+function reconcileSpec(
   { spec, problems }: ControlFiles,
   { spec: agreed }: AgreedSpec,
   own: ClusterSpec,
 ): ControlVerdict {
-  if (spec === 'unreadable') return held(problems[0] ?? 'they are damaged');
-  if (spec === null) return toDo({ kind: 'write', spec: own });
-  const of = (side: Side) =>
+  if (spec === 'unreadable') return blocked(problems[0] ?? 'they are damaged');
+  if (spec === null) return withStep({ kind: 'write', spec: own });
+  const fieldsChangedIn = (side: Side) =>
     fields.filter((field) => sideOf(spec[field], agreed?.[field], own[field]) === side);
-  if (of('both').length > 0) {
-    return held(
-      `the cluster spec was changed both in the file (${inWords(spec)}) and in the cluster ` +
-        `(${inWords(own)}). Make them match with "e2d ctl configure-cluster" or "e2d cluster set"`,
+  if (fieldsChangedIn('both').length > 0) {
+    return blocked(
+      `the cluster spec was changed both in the file (${formatSpec(spec)}) and in the cluster ` +
+        `(${formatSpec(own)}). Make them match with "e2d ctl configure-cluster" or "e2d cluster set"`,
     );
   }
-  const changed = of('file');
-  const misfit = changed.map((field) => misfitOf(field, spec)).find((one) => one !== null);
-  if (misfit !== undefined) return held(misfit);
+  const changed = fieldsChangedIn('file');
+  const invalid = changed.map((field) => specFieldProblem(field, spec)).find((one) => one !== null);
+  if (invalid !== undefined) return blocked(invalid);
   if (changed.length > 0) {
     const wanted = Object.fromEntries(changed.map((field) => [field, spec[field]]));
-    return toDo({ kind: 'order', spec, wanted });
+    return withStep({ kind: 'order', spec, wanted });
   }
-  if (of('cluster').length > 0) return toDo({ kind: 'write', spec: own });
+  if (fieldsChangedIn('cluster').length > 0) return withStep({ kind: 'write', spec: own });
   const isKnown = agreed !== null && fields.every((field) => agreed[field] === spec[field]);
-  return isKnown ? nothingToDo : toDo({ kind: 'agree', spec });
+  return isKnown ? nothingToDo : withStep({ kind: 'agree', spec });
 }
 
 /** A field that the file omits counts as unchanged. */
@@ -156,7 +167,7 @@ function sideOf<Value>(file: Value, agreed: Value | undefined, own: Value): Side
   return own === agreed ? 'file' : 'both';
 }
 
-function misfitOf(field: Field, { memberCount, etcdVersion }: ClusterSpec): string | null {
+function specFieldProblem(field: Field, { memberCount, etcdVersion }: ClusterSpec): string | null {
   if (field === 'memberCount') {
     return [1, 3, 5, 7].includes(memberCount)
       ? null
@@ -167,7 +178,7 @@ function misfitOf(field: Field, { memberCount, etcdVersion }: ClusterSpec): stri
     : `the file requests etcd ${etcdVersion}, which is not a full version such as 3.6.14`;
 }
 
-function inWords({ memberCount, etcdVersion }: ClusterSpec): string {
+function formatSpec({ memberCount, etcdVersion }: ClusterSpec): string {
   const members = memberCount === 1 ? '1 member' : `${memberCount} members`;
   return etcdVersion === '' ? members : `${members}, etcd ${etcdVersion}`;
 }

@@ -1,5 +1,5 @@
-import type { Fault, MemberId } from '../facts.ts';
-import { isResponsibleNode, isSettled, pauseSeen } from '../member/status.ts';
+import type { ErrorInfo, MemberId } from '../facts.ts';
+import { isResponsibleNode, isSettled, observedPause } from '../member/status.ts';
 import { changeRequest } from '../membership/change-inputs.ts';
 import { ownDueRemoval } from '../membership/due-removal.ts';
 import { servingVoters } from '../membership/signs-of-life.ts';
@@ -54,25 +54,27 @@ export function databaseIsFull(_: DefragContext, outcome: SpaceOutcome): boolean
 export function defragmentationIsDue(context: DefragContext): boolean {
   const { settings, observation } = context;
   if ((settings.defragMaxStallMs ?? 0) === 0 || observation === null) return false;
-  const isFree = Object.values(observation.statuses).some((status) => {
+  const anyIsFragmented = Object.values(observation.statuses).some((status) => {
     const use = databaseUse(status);
     return use !== null && isFragmented(use);
   });
-  return isFree && clusterIsIdle(context) && isSettled(context) && isResponsibleNode(context);
+  return (
+    anyIsFragmented && clusterIsIdle(context) && isSettled(context) && isResponsibleNode(context)
+  );
 }
 
 function clusterIsIdle(context: DefragContext): boolean {
   const { identity, observation } = context;
   const { members = [], statuses = {} } = observation ?? {};
-  const isOrdered =
+  const hasPendingRequest =
     identity.plan !== null ||
     identity.wantedSize !== undefined ||
     identity.wantedSettings !== undefined ||
     ownDueRemoval(context) !== null;
-  const isWhole =
+  const areAllHealthy =
     votersOf(members).length === members.length &&
     healthyVoters(members, statuses).length === members.length;
-  return isWhole && !isOrdered && pauseSeen(context) === null;
+  return areAllHealthy && !hasPendingRequest && observedPause(context) === null;
 }
 
 export function stallsAreShort(
@@ -90,10 +92,10 @@ export function stallsAreShort(
  */
 function longUnreachable(context: DefragContext): readonly MemberId[] {
   const { silentSinceMs, observedAtMs, observation, settings, peers } = context;
-  const by = (observedAtMs ?? 0) - settings.policy.healthCheckTimeoutMs;
+  const cutoffMs = (observedAtMs ?? 0) - settings.policy.healthCheckTimeoutMs;
   const serving = observation === null ? [] : servingVoters({ ...observation, peers });
   return Object.keys(silentSinceMs)
-    .filter((id) => (silentSinceMs[id] ?? 0) <= by)
+    .filter((id) => (silentSinceMs[id] ?? 0) <= cutoffMs)
     .filter((id) => !serving.some((member) => member.id === id));
 }
 
@@ -110,7 +112,7 @@ export function spaceRequest(context: DefragContext): EffectInput<'freeSpace'> {
   };
 }
 
-export const readmissionRequest: EffectInput<'readmitClients'> = because(
+export const unblockWritesRequest: EffectInput<'readmitClients'> = because(
   'S18',
   'writes are still blocked for a restore that was abandoned',
 );
@@ -153,7 +155,7 @@ export function recordDefragmentation(
   return { defragmentation: { databases: [], ...defragmentation, outcome } };
 }
 
-export function recordDefragmentationError(context: DefragContext, fault: Fault): DefragUpdate {
+export function recordDefragmentationError(context: DefragContext, fault: ErrorInfo): DefragUpdate {
   return recordDefragmentation(context, { members: [], obstacle: { kind: 'failed', fault } });
 }
 

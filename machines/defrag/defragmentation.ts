@@ -2,13 +2,13 @@ import type { Member, MemberId, MemberStatus, MembersObservation } from '../fact
 import { leaderStatus, memberName, votersOf } from '../quorum.ts';
 
 /** A database is defragmented automatically once its free space exceeds both of these limits. */
-const worthShare = 0.45;
-const worthBytes = 100_000_000;
+const minFreeRatio = 0.45;
+const minFreeBytes = 100_000_000;
 
 /** The speed to assume until one is measured. Only a slow disk does worse. */
 const assumedBytesPerSecond = 40_000_000;
 /** Even a nearly empty database file must be closed, renamed and reopened. */
-const leastStallMs = 500;
+const minStallMs = 500;
 /** A database with less live data than this says nothing about the speed of a large one. */
 const minMeasurableBytes = 50_000_000;
 
@@ -54,7 +54,7 @@ export function shouldDefragmentAutomatically(database: MemberDatabase): boolean
 
 export function isFragmented({ sizeBytes, inUseBytes }: DatabaseUse): boolean {
   const freeBytes = sizeBytes - inUseBytes;
-  return freeBytes > worthBytes && freeBytes > worthShare * sizeBytes;
+  return freeBytes > minFreeBytes && freeBytes > minFreeRatio * sizeBytes;
 }
 
 /** Tells whether a manual defragmentation is worthwhile: more than a tenth is free. */
@@ -77,10 +77,10 @@ export function databasesOf(
   latestOf: (id: MemberId) => LatestDefragmentation,
 ): readonly MemberDatabase[] {
   const leaderId = leaderStatus(statuses)?.memberId;
-  const leads = ({ id }: Member) => Number(id === leaderId);
+  const isLeader = ({ id }: Member) => Number(id === leaderId);
   return votersOf(members)
     .toSorted((a, b) => (memberName(a) < memberName(b) ? -1 : 1))
-    .toSorted((a, b) => leads(a) - leads(b))
+    .toSorted((a, b) => isLeader(a) - isLeader(b))
     .flatMap((member) => {
       const use = databaseUse(statuses[member.id]);
       if (use === null) return [];
@@ -99,7 +99,7 @@ export function expectedStallMs(
 ): number {
   const copyingMs = (inUseBytes / (bytesPerSecond ?? assumedBytesPerSecond)) * 1_000;
   // The estimate is no more precise than 100 ms.
-  return Math.ceil((leastStallMs + copyingMs) / 100) * 100;
+  return Math.ceil((minStallMs + copyingMs) / 100) * 100;
 }
 
 /** Returns the speed in bytes per second, or null if the database is too small to measure it. */

@@ -9,7 +9,6 @@ import {
   defragmentationPauseMs,
   defragmentationRequest,
   estimateRequest,
-  readmissionRequest,
   recordDefragmentation,
   recordDefragmentationError,
   recordFragmented,
@@ -18,6 +17,7 @@ import {
   spaceIsOursToFree,
   spaceRequest,
   stallsAreShort,
+  unblockWritesRequest,
 } from './decisions.ts';
 
 const chart = chartSetup({
@@ -44,7 +44,7 @@ const chart = chartSetup({
   },
 });
 
-const whenShutOut = {
+const whenWritesBlocked = {
   guard: 'shutOutIsAbandoned',
   target: 'shutOut',
   meta: { rule: 'S18' },
@@ -64,7 +64,7 @@ const active = chart.createStateConfig({
       description: 'etcd accepts writes, or another node is responsible for disk space.',
       always: [
         { guard: 'spaceIsOursToFree', target: 'freeing', meta: { rule: 'S14' } },
-        whenShutOut,
+        whenWritesBlocked,
         { guard: 'defragmentationIsDue', target: 'weighing' },
       ],
     },
@@ -112,7 +112,7 @@ const active = chart.createStateConfig({
       description: 'Defragmentation is finished or postponed. Checks again after a pause.',
       always: [
         { guard: 'spaceIsOursToFree', target: 'freeing', meta: { rule: 'S14' } },
-        whenShutOut,
+        whenWritesBlocked,
       ],
       after: { defragmentationPause: { target: 'enough' } },
     },
@@ -163,7 +163,7 @@ const active = chart.createStateConfig({
       invoke: {
         id: 'readmitClients',
         src: 'readmitClients',
-        input: readmissionRequest,
+        input: unblockWritesRequest,
         onDone: 'pausing',
         onError: {
           target: 'pausing',

@@ -1,4 +1,4 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import type { Refusal } from '../rules.ts';
 import type { QuotaUsageReport } from '../status-report.ts';
 import { type Defragmented, hasReleasedSpace, type MemberDatabase } from './defragmentation.ts';
@@ -11,12 +11,12 @@ export interface PrefixUse {
 }
 
 /** Why work on the databases did not start, or did not continue. */
-export type Obstacle =
+export type DefragBlocker =
   | { readonly kind: 'refused'; readonly refusal: Refusal }
   /** Another node is changing or restarting a member, or is doing the same work. */
   | { readonly kind: 'busy'; readonly holder: string }
   /** `wasUnderWay` is set if etcd failed during the defragmentation itself. */
-  | { readonly kind: 'failed'; readonly fault: Fault; readonly wasUnderWay?: true };
+  | { readonly kind: 'failed'; readonly fault: ErrorInfo; readonly wasUnderWay?: true };
 
 /** The outcome of an attempt to make a full database accept writes again. */
 export type SpaceOutcome =
@@ -35,18 +35,18 @@ export type SpaceOutcome =
       /** The prefixes that hold the data, largest first. Absent if they could not be determined. */
       readonly prefixes?: readonly PrefixUse[];
     }
-  | Obstacle;
+  | DefragBlocker;
 
 /** The outcome of defragmenting the members one at a time. */
 export interface DefragmentationOutcome {
   /** The members that were defragmented, in order. */
   readonly members: readonly Defragmented[];
   /** Why the remaining members were skipped. Absent if nothing stopped the work. */
-  readonly obstacle?: Obstacle | TooLong;
+  readonly obstacle?: DefragBlocker | StallTooLong;
 }
 
 /** The member would be unavailable for longer than allowed, so an operator must choose the time. */
-export interface TooLong {
+export interface StallTooLong {
   readonly kind: 'tooLong';
   readonly database: MemberDatabase;
 }

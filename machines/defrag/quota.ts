@@ -7,10 +7,10 @@ import type { QuotaUsageReport } from '../status-report.ts';
  * would fill the database again, so all history is compacted. If that is not enough, e2d alerts an
  * operator.
  */
-const comfortableShare = 0.75;
+const maxQuotaUsageRatio = 0.75;
 
-export function isComfortable({ inUseBytes, quotaBytes }: QuotaUsageReport): boolean {
-  return inUseBytes <= comfortableShare * quotaBytes;
+export function isQuotaUsageLow({ inUseBytes, quotaBytes }: QuotaUsageReport): boolean {
+  return inUseBytes <= maxQuotaUsageRatio * quotaBytes;
 }
 
 /**
@@ -19,7 +19,7 @@ export function isComfortable({ inUseBytes, quotaBytes }: QuotaUsageReport): boo
  */
 export function scarceQuotaSpace({ space }: Pick<NodeContext, 'space'>): QuotaUsageReport | null {
   const left = space?.kind === 'made' ? space.room : undefined;
-  return left === undefined || isComfortable(left) ? null : left;
+  return left === undefined || isQuotaUsageLow(left) ? null : left;
 }
 
 /** etcd has raised the alarm for a full database, so all members reject writes. */
@@ -36,13 +36,13 @@ export function writesAreBlockedForRestore({ probe }: Pick<NodeContext, 'probe'>
  * The last attempt to free space found that live data fills the database. Another attempt may be in
  * progress.
  */
-export function liveDataFills(snapshot: {
+export function liveDataFillsQuota(snapshot: {
   readonly context: NodeContext;
   matches(state: StateValue): boolean;
 }): boolean {
   const { context } = snapshot;
-  const isOurs = (['full', 'freeing'] as const).some((space) =>
+  const isHandledHere = (['full', 'freeing'] as const).some((space) =>
     snapshot.matches({ active: { running: { space } } }),
   );
-  return isOurs && context.space?.kind === 'full' && writesAreRefused(context);
+  return isHandledHere && context.space?.kind === 'full' && writesAreRefused(context);
 }

@@ -22,8 +22,10 @@ type EndpointsUpdate = UpdateOf<typeof endpointsContext>;
  */
 export function endpointsAreOurs(context: EndpointsContext): boolean {
   const { settings, identity, observation } = context;
-  const isWanted = settings.kubernetesService !== undefined && identity.lineage !== null;
-  return isWanted && observation !== null && !rivalsAreAlive(context) && isResponsibleNode(context);
+  const isEnabled = settings.kubernetesService !== undefined && identity.lineage !== null;
+  return (
+    isEnabled && observation !== null && !rivalsAreAlive(context) && isResponsibleNode(context)
+  );
 }
 
 export function endpointsAreNotOurs(context: EndpointsContext): boolean {

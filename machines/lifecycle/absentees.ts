@@ -1,9 +1,9 @@
 import { ownerOfData } from '../backup/snapshot-id.ts';
-import type { KnownVoter, LogReach } from '../disk-facts.ts';
+import type { KnownVoter, LogHighWaterMark } from '../disk-facts.ts';
 import type { Member, MemberId, Peer } from '../facts.ts';
 import { isNodeOfMember, memberAt } from '../quorum.ts';
-import type { Answering, LifecycleFacts } from './lifecycle-facts.ts';
-import { isSameMember, type Readable } from './older-copy.ts';
+import type { LifecycleFacts, ReachableAnswer } from './lifecycle-facts.ts';
+import { isSameMember, type ReadableData } from './older-copy.ts';
 
 /**
  * How many probes (one per second) a member must miss to count as absent. A shorter time with
@@ -12,7 +12,7 @@ import { isSameMember, type Readable } from './older-copy.ts';
 const absentAfterProbes = 10;
 
 /** The result of one probe of this node's running etcd, and of its peers in gossip. */
-export interface ReachProbe {
+export interface AbsenceProbe {
   /** The raft index that our member has applied. */
   readonly index: number;
   /** The voters that are not running, each with the number of consecutive probes it has missed. */
@@ -21,7 +21,7 @@ export interface ReachProbe {
   readonly without: readonly KnownVoter[];
 }
 
-interface Seen {
+interface VoterObservation {
   readonly index: number;
   readonly voters: readonly KnownVoter[];
   /** The peer URLs of the running members, including this one. */
@@ -52,22 +52,25 @@ function isPeerOfVoter(peer: Peer, voter: Member): boolean {
  * grew. A voter that runs again has caught up and is dropped. A voter that was removed stays
  * listed.
  */
-export function nextReachProbe({ index, voters, running }: Seen, before: ReachProbe): ReachProbe {
-  const isAway = ({ peerUrls }: KnownVoter) => !peerUrls.some((url) => running.includes(url));
-  const looksBefore = new Map(before.missing.map(({ voter, looks }) => [voter.id, looks]));
+export function nextAbsenceProbe(
+  { index, voters, running }: VoterObservation,
+  before: AbsenceProbe,
+): AbsenceProbe {
+  const isAbsent = ({ peerUrls }: KnownVoter) => !peerUrls.some((url) => running.includes(url));
+  const missedProbesBefore = new Map(before.missing.map(({ voter, looks }) => [voter.id, looks]));
   const missing = voters
-    .filter(isAway)
-    .map((voter) => ({ voter, looks: 1 + (looksBefore.get(voter.id) ?? 0) }));
-  const known = before.without.filter(isAway);
+    .filter(isAbsent)
+    .map((voter) => ({ voter, looks: 1 + (missedProbesBefore.get(voter.id) ?? 0) }));
+  const known = before.without.filter(isAbsent);
   const hasWritten = before.index > 0 && index > before.index;
-  const left = missing
+  const newlyAbsent = missing
     .filter(({ looks }) => hasWritten && looks > absentAfterProbes)
     .filter(({ voter }) => !known.some(({ id }) => id === voter.id));
-  return { index, missing, without: [...known, ...left.map(({ voter }) => voter)] };
+  return { index, missing, without: [...known, ...newlyAbsent.map(({ voter }) => voter)] };
 }
 
 /** Adds to a member's data the absent voters that its machine has recorded. */
-export function withAbsentees(data: Readable, reach: LogReach | null): Readable {
+export function withAbsentVoters(data: ReadableData, reach: LogHighWaterMark | null): ReadableData {
   const { without = [] } = reach ?? {};
   return isSameMember(reach, data.member) && without.length > 0
     ? { ...data, servedWithout: without }
@@ -82,15 +85,16 @@ export function withAbsentees(data: Readable, reach: LogReach | null): Readable 
  */
 export function sourcesThatMissedWrites(
   { data, identity }: Pick<LifecycleFacts, 'data' | 'identity'>,
-  { members, record }: Pick<Answering, 'members' | 'record'>,
+  { members, record }: Pick<ReachableAnswer, 'members' | 'record'>,
 ): readonly KnownVoter[] {
   const { servedWithout = [], logEnd } = data.kind === 'readable' ? data : {};
   const { lineage, replaces, revision = 0, snapshotId = '' } = record?.parent ?? {};
   // After a second restore the parent is another lineage, whose revisions are not comparable.
-  const isOfOurs = identity.lineage !== null && [lineage, replaces].includes(identity.lineage);
+  const descendsFromOurs =
+    identity.lineage !== null && [lineage, replaces].includes(identity.lineage);
   const hasAll = logEnd?.revision !== undefined && logEnd.revision <= revision;
-  if (isOfOurs && hasAll) return [];
-  const source = isOfOurs ? ownerOfData(snapshotId) : null;
+  if (descendsFromOurs && hasAll) return [];
+  const source = descendsFromOurs ? ownerOfData(snapshotId) : null;
   const listed = data.kind === 'readable' ? data.members : undefined;
   // The source had already left our cluster, which kept writing without it.
   if (source !== null && listed !== undefined && !listed.some(({ id }) => id === source)) {

@@ -1,14 +1,19 @@
 import type { Member } from '../facts.ts';
 import { nodeWithDataOf } from '../membership/signs-of-life.ts';
-import { mustStandByAfterLeaving, seatsOf, sizeOfCluster } from '../membership/size.ts';
+import { desiredSizeOf, mustStandByAfterLeaving, sizeOfCluster } from '../membership/size.ts';
 import { isSameAddress, memberAt, memberName, votersOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import { refuseOtherScheme } from '../schemes.ts';
 import type { Decision } from './decision.ts';
-import { type Answering, cite, type LifecycleFacts, lostMemberOf } from './lifecycle-facts.ts';
+import {
+  cite,
+  type LifecycleFacts,
+  lostMemberOf,
+  type ReachableAnswer,
+} from './lifecycle-facts.ts';
 
 /** Decides how a node without usable data joins a reachable cluster. */
-export function decideAdmission(facts: LifecycleFacts, answer: Answering): Decision {
+export function decideAdmission(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { peerUrl } = facts.identity;
   const entry = memberAt(answer.members, peerUrl);
   const others = answer.members.filter((member) => member !== entry);
@@ -21,7 +26,7 @@ export function decideAdmission(facts: LifecycleFacts, answer: Answering): Decis
 }
 
 /** A member is listed at this node's address, and its data is not here. */
-function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member): Decision {
+function decideOwnEntry(facts: LifecycleFacts, answer: ReachableAnswer, entry: Member): Decision {
   const cited = cite(facts, { memberId: entry.id, members: answer.members.length });
   const node = nodeWithDataOf(entry, facts.peers);
   if (node !== undefined && !isSameAddress(node.peerUrl, facts.identity.peerUrl)) {
@@ -60,7 +65,7 @@ function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member)
       facts: cited,
     };
   }
-  if (!wasOurs(entry, facts)) {
+  if (!ranOnThisMachine(entry, facts)) {
     return {
       kind: 'wait',
       rule: 'S12',
@@ -89,15 +94,15 @@ function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member)
  * a free seat for the machine at this address. Either the cluster was bootstrapped with it, or it
  * admitted this node and e2d exited before recording that.
  */
-function wasOurs({ id, name }: Member, { data, identity }: LifecycleFacts): boolean {
+function ranOnThisMachine({ id, name }: Member, { data, identity }: LifecycleFacts): boolean {
   const lost = lostMemberOf(data)?.memberId;
-  const isNamed = identity.name !== nameOfUnnamed(identity.nodeId);
+  const isNamed = identity.name !== generatedNodeName(identity.nodeId);
   const isVacant = name === '';
   return !isNamed || isVacant || name === identity.name || id === identity.memberId || id === lost;
 }
 
 /** The generated name of a node that has no configured name. */
-export function nameOfUnnamed(nodeId: string): string {
+export function generatedNodeName(nodeId: string): string {
   return `node-${nodeId.slice(0, 8)}`;
 }
 
@@ -118,7 +123,7 @@ function isUnstarted(entry: Member, { identity }: LifecycleFacts): boolean {
   return id === identity.memberId && learner && name === '' && isListed;
 }
 
-function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision {
+function decideWithoutEntry(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { memberId: id } = facts.identity;
   if (id !== null && mustStandByAfterLeaving({ id }, answer.record ?? facts.identity)) {
     return {
@@ -129,7 +134,7 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
       facts: cite(facts, { members: answer.members.length }),
     };
   }
-  const seats = seatsOf(sizeOfCluster(answer, facts.peers) ?? facts.identity);
+  const seats = desiredSizeOf(sizeOfCluster(answer, facts.peers) ?? facts.identity);
   const cited = cite(facts, { members: answer.members.length, seats });
   if (answer.members.length >= seats) {
     const growth = `. To grow the cluster, run "e2d cluster set --size ${seats + 2}"`;
@@ -142,14 +147,14 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
       facts: cited,
     };
   }
-  const namesake = answer.members.find(({ name }) => name === facts.identity.name);
-  if (namesake) {
+  const sameName = answer.members.find(({ name }) => name === facts.identity.name);
+  if (sameName) {
     return {
       kind: 'ask',
       rule: 'S7',
       reason:
-        `the cluster already has a member named ${namesake.name} at ` +
-        `${namesake.peerUrls.join(', ')}, and member names must be unique`,
+        `the cluster already has a member named ${sameName.name} at ` +
+        `${sameName.peerUrls.join(', ')}, and member names must be unique`,
       ...advise(takeAction('change-flags', 'Restart this node with a different --name.')),
       facts: cited,
     };
@@ -162,15 +167,15 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
       facts: cited,
     };
   }
-  const silent = votersOf(answer.members).find(
+  const unreachable = votersOf(answer.members).find(
     (voter) => !answer.answering.includes(voter.id) && !nodeWithDataOf(voter, facts.peers),
   );
-  if (silent) {
+  if (unreachable) {
     return {
       kind: 'wait',
       rule: 'S13',
       reason:
-        `member ${memberName(silent)} is unreachable, so etcd accepts no new members. This ` +
+        `member ${memberName(unreachable)} is unreachable, so etcd accepts no new members. This ` +
         'node is on standby until that member returns or can be replaced',
       facts: cited,
     };

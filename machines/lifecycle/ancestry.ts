@@ -3,9 +3,9 @@ import type { ClusterRecord, Identity } from '../facts.ts';
 import type { Ancestor, LineageParent } from '../lineage-facts.ts';
 
 /** The number of ancestors in a cluster record. No machine misses that many restores. */
-const remembered = 8;
+const maxRecordedAncestors = 8;
 /** The number of ancestors in gossip, where space is tighter. */
-const gossiped = 4;
+const maxGossipedAncestors = 4;
 
 type Restored = Pick<ClusterRecord, 'parent' | 'ancestors'>;
 
@@ -16,7 +16,7 @@ type Restored = Pick<ClusterRecord, 'parent' | 'ancestors'>;
  */
 export function ancestorsOf({ parent, ancestors = [] }: Restored): readonly Ancestor[] {
   const { lineage = null, replaces, isByHand } = parent ?? {};
-  return merged([
+  return mergeAncestors([
     ...(replaces === undefined ? [] : [{ lineage: replaces, isGivenUp: true } as const]),
     ...(lineage === null || isByHand ? [] : [{ lineage }]),
     ...ancestors,
@@ -50,25 +50,25 @@ export function ancestorsBefore(
   ...known: readonly (Restored | null)[]
 ): readonly Ancestor[] {
   if (parent.isByHand && parent.replaces === undefined) return [];
-  return merged(known.flatMap((one) => (one === null ? [] : ancestorsOf(one))));
+  return mergeAncestors(known.flatMap((one) => (one === null ? [] : ancestorsOf(one))));
 }
 
 /** A lineage and its ancestors, in the compact form that fits into gossip. */
-export interface Descent {
+export interface Ancestry {
   readonly lineage: string | null;
   readonly parentLineage?: string;
-  /** The `ancestorMark` of each ancestor before the parent. */
+  /** The `ancestorHash` of each ancestor before the parent. */
   readonly kin?: readonly string[];
   /** An operator discarded one of the ancestors in favour of this lineage. */
   readonly isHeir?: true;
 }
 
-function ancestorMark(lineage: string): string {
+function ancestorHash(lineage: string): string {
   return digestOf(lineage).slice(-8);
 }
 
 /** Returns the ancestry of a lineage, from a node's identity or from a cluster record. */
-export function descentOf(known: Restored & Pick<Identity, 'lineage' | 'parentLineage'>): Descent {
+export function descentOf(known: Restored & Pick<Identity, 'lineage' | 'parentLineage'>): Ancestry {
   const { lineage, parent } = known;
   const parentLineage = parent?.replaces ?? known.parentLineage ?? parent?.lineage;
   const earlier = ancestorsOf(known).filter((one) => one.lineage !== parentLineage);
@@ -77,13 +77,13 @@ export function descentOf(known: Restored & Pick<Identity, 'lineage' | 'parentLi
     ...(parentLineage ? { parentLineage } : {}),
     ...(earlier.length === 0
       ? {}
-      : { kin: earlier.slice(0, gossiped).map((one) => ancestorMark(one.lineage)) }),
+      : { kin: earlier.slice(0, maxGossipedAncestors).map((one) => ancestorHash(one.lineage)) }),
     ...(ancestorsOf(known).some((one) => one.isGivenUp) ? { isHeir: true } : {}),
   };
 }
 
 /** Tells whether either lineage descends from the other. */
-export function areRelatedLineages(a: Descent, b: Descent): boolean {
+export function areRelatedLineages(a: Ancestry, b: Ancestry): boolean {
   return descendsFrom(a, b) || descendsFrom(b, a);
 }
 
@@ -91,7 +91,7 @@ export function areRelatedLineages(a: Descent, b: Descent): boolean {
  * Tells whether two lineages may both claim to be the same cluster: one descends from the other, or
  * both were built to replace a third. Manually restored copies do not affect each other.
  */
-export function mayContend(a: Descent, b: Descent): boolean {
+export function mayContend(a: Ancestry, b: Ancestry): boolean {
   return (
     areRelatedLineages(a, b) || (a.isHeir === true && b.isHeir === true && haveCommonOrigin(a, b))
   );
@@ -101,29 +101,34 @@ export function mayContend(a: Descent, b: Descent): boolean {
  * Tells whether two lineages have a common origin: one descends from the other, or both from a
  * third. The same lineage in another cluster does not count, because that is a copied record.
  */
-export function haveCommonOrigin(a: Descent, b: Descent): boolean {
-  const known = marksOf(b);
-  return a.lineage !== b.lineage && marksOf(a).some((mark) => known.includes(mark));
+export function haveCommonOrigin(a: Ancestry, b: Ancestry): boolean {
+  const known = lineageHashes(b);
+  return a.lineage !== b.lineage && lineageHashes(a).some((hash) => known.includes(hash));
 }
 
-function marksOf({ lineage, parentLineage, kin = [] }: Descent): readonly string[] {
-  const named = [lineage, parentLineage].flatMap((one) => (one ? [ancestorMark(one)] : []));
+function lineageHashes({ lineage, parentLineage, kin = [] }: Ancestry): readonly string[] {
+  const named = [lineage, parentLineage].flatMap((one) => (one ? [ancestorHash(one)] : []));
   return [...named, ...kin];
 }
 
 /** Tells whether the first lineage descends from the second. */
-export function descendsFrom({ parentLineage, kin = [] }: Descent, { lineage }: Descent): boolean {
-  return lineage !== null && (parentLineage === lineage || kin.includes(ancestorMark(lineage)));
+export function descendsFrom(
+  { parentLineage, kin = [] }: Ancestry,
+  { lineage }: Ancestry,
+): boolean {
+  return lineage !== null && (parentLineage === lineage || kin.includes(ancestorHash(lineage)));
 }
 
 /** Tells whether a lineage is one of these, or descends from one. */
-export function descendsFromAny(one: Descent, lineages: readonly string[]): boolean {
+export function descendsFromAny(one: Ancestry, lineages: readonly string[]): boolean {
   return lineages.some((lineage) => one.lineage === lineage || descendsFrom(one, { lineage }));
 }
 
-function merged(all: readonly Ancestor[]): readonly Ancestor[] {
-  const givenUp = new Set(all.flatMap((one) => (one.isGivenUp ? [one.lineage] : [])));
+function mergeAncestors(all: readonly Ancestor[]): readonly Ancestor[] {
+  const discarded = new Set(all.flatMap((one) => (one.isGivenUp ? [one.lineage] : [])));
   return [...new Set(all.map(({ lineage }) => lineage))]
-    .map((lineage): Ancestor => (givenUp.has(lineage) ? { lineage, isGivenUp: true } : { lineage }))
-    .slice(0, remembered);
+    .map(
+      (lineage): Ancestor => (discarded.has(lineage) ? { lineage, isGivenUp: true } : { lineage }),
+    )
+    .slice(0, maxRecordedAncestors);
 }

@@ -2,14 +2,14 @@ import type { ClusterId, ClusterRecord, Identity, Member } from '../facts.ts';
 import { fitsSize } from '../membership/size.ts';
 import { memberAt, runsWithQuorum } from '../quorum.ts';
 import { runCommand, takeAction } from '../remedy.ts';
-import { type Descent, descentOf, haveCommonOrigin } from './ancestry.ts';
+import { type Ancestry, descentOf, haveCommonOrigin } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts, lostMemberOf, namesOf } from './lifecycle-facts.ts';
 import { isStranger } from './strangers.ts';
 
 /** A node that is looking for its cluster. */
-export type Seeker = Descent &
+export type ClusterQuery = Ancestry &
   Pick<Identity, 'clusterId' | 'peerUrl' | 'requiredSize'> & {
     /** See `LifecycleFacts.successor`. Absent if there is none. */
     readonly successor?: ClusterId;
@@ -30,24 +30,24 @@ export interface SeenCluster {
  */
 export function chooseCluster<Seen extends SeenCluster>(
   seen: readonly Seen[],
-  seeker: Seeker,
+  query: ClusterQuery,
 ): readonly Seen[] {
-  if (seeker.clusterId !== null) {
-    const own = seen.filter(({ clusterId }) => clusterId === seeker.clusterId);
-    const successors = seen.filter((one) => isRebuiltFrom(seeker, one));
-    const heir = successors.filter(({ clusterId }) => clusterId === seeker.successor);
-    const chosen = firstOf(heir, own, successors).slice(0, 1);
+  if (query.clusterId !== null) {
+    const own = seen.filter(({ clusterId }) => clusterId === query.clusterId);
+    const successors = seen.filter((one) => isRebuiltFrom(query, one));
+    const replacement = successors.filter(({ clusterId }) => clusterId === query.successor);
+    const chosen = firstNonEmpty(replacement, own, successors).slice(0, 1);
     // A node that lost its data may join a cluster of the same origin, but never an unrelated one.
-    return firstOf(
+    return firstNonEmpty(
       chosen,
-      seen.filter(({ record }) => record !== null && haveCommonOrigin(seeker, descentOf(record))),
+      seen.filter(({ record }) => record !== null && haveCommonOrigin(query, descentOf(record))),
     );
   }
-  const listing = seen.filter(({ members }) => memberAt(members, seeker.peerUrl) !== undefined);
+  const listing = seen.filter(({ members }) => memberAt(members, query.peerUrl) !== undefined);
   const fitting = seen.filter(
-    ({ record }) => record === null || fitsSize(record, seeker.requiredSize),
+    ({ record }) => record === null || fitsSize(record, query.requiredSize),
   );
-  return firstOf(listing, fitting, seen);
+  return firstNonEmpty(listing, fitting, seen);
 }
 
 /**
@@ -57,10 +57,10 @@ export function chooseCluster<Seen extends SeenCluster>(
  */
 export function mayBelongToOtherCluster(
   { members }: SeenCluster,
-  { clusterId, peerUrl }: Seeker,
-  silent: readonly ClusterId[],
+  { clusterId, peerUrl }: ClusterQuery,
+  unresponsive: readonly ClusterId[],
 ): boolean {
-  return clusterId === null && silent.length > 0 && memberAt(members, peerUrl) === undefined;
+  return clusterId === null && unresponsive.length > 0 && memberAt(members, peerUrl) === undefined;
 }
 
 /** S22: a new node waits until every cluster that it may belong to has answered. */
@@ -127,6 +127,6 @@ export function waitForOwnCluster(
   };
 }
 
-function firstOf<T>(...lists: readonly (readonly T[])[]): readonly T[] {
+function firstNonEmpty<T>(...lists: readonly (readonly T[])[]): readonly T[] {
   return lists.find((list) => list.length > 0) ?? [];
 }

@@ -3,7 +3,7 @@ import { isLoopbackPeerUrl, quorumOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { CleanShutdown, ShutdownRecord, StopReport, Takeover } from '../shutdown/facts.ts';
 import type { CitedFacts, Decision } from './decision.ts';
-import { cite, foundingPeers, type LifecycleFacts } from './lifecycle-facts.ts';
+import { bootstrapPeers, cite, type LifecycleFacts } from './lifecycle-facts.ts';
 
 /**
  * S29: derives the cluster's last revision from the reports of its stopped members. Returns null
@@ -49,12 +49,12 @@ function usableShutdown(facts: LifecycleFacts): CleanShutdown | null {
   const shutdown = origin?.shutdown;
   if (shutdown === undefined || store !== 'snapshot' || restorePolicy !== 'auto') return null;
   const { claimedBy } = shutdown;
-  const isOurs = !claimedBy || isClaimOf(claimedBy, [identity, ...foundingPeers(facts)]);
+  const isOurs = !claimedBy || isClaimOf(claimedBy, [identity, ...bootstrapPeers(facts)]);
   return isOurs ? shutdown : null;
 }
 
 /** The value of `membersPresumedLost` once these members have been silent after this shutdown. */
-export function silentSince(missing: string, shutdownNumber: number): string {
+export function unreachableSinceKey(missing: string, shutdownNumber: number): string {
   return `${missing}, silent since shutdown ${shutdownNumber}`;
 }
 
@@ -73,7 +73,7 @@ export function restoreAfterShutdown(
 ): Decision | null {
   const shutdown = usableShutdown(facts);
   if (shutdown === null) return null;
-  if (facts.membersPresumedLost !== silentSince(missing, shutdown.number)) return null;
+  if (facts.membersPresumedLost !== unreachableSinceKey(missing, shutdown.number)) return null;
   return {
     kind: 'act',
     path: 'restore-from-snapshot',
@@ -104,7 +104,7 @@ export function waitForMissing(
   }
   const { claimedBy } = facts.origin?.shutdown ?? {};
   const claimed = claimedBy
-    ? `. Other new machines (${listed(claimedBy)}) have begun a restore, and may have newer data`
+    ? `. Other new machines (${formatNodes(claimedBy)}) have begun a restore, and may have newer data`
     : '';
   return {
     kind: 'ask',
@@ -144,7 +144,7 @@ export function waitForShutdownClaim(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'ask',
     rule: 'S29',
-    reason: `new machines (${listed(takeover.nodes)}) took over this cluster after it shut down, so etcd is not started on the old data`,
+    reason: `new machines (${formatNodes(takeover.nodes)}) took over this cluster after it shut down, so etcd is not started on the old data`,
     ...advise(
       takeAction(
         'move-data-aside',
@@ -158,6 +158,6 @@ export function waitForShutdownClaim(facts: LifecycleFacts): Decision | null {
   };
 }
 
-function listed(nodes: Takeover['nodes']): string {
+function formatNodes(nodes: Takeover['nodes']): string {
   return nodes.map(({ name, peerUrl }) => `${name} at ${peerUrl}`).join(', ');
 }

@@ -1,6 +1,6 @@
 import { desiredStateIn } from '../cluster-orders.ts';
 import type { ClusterRecord, Identity, Peer } from '../facts.ts';
-import type { Belonging } from './strangers.ts';
+import type { ClusterAffiliation } from './strangers.ts';
 
 /**
  * S22: tells whether the record in our cluster belongs to another cluster, which is the case if
@@ -9,7 +9,7 @@ import type { Belonging } from './strangers.ts';
  */
 export function isForeignRecord(
   { lineage }: ClusterRecord,
-  own: Belonging,
+  own: ClusterAffiliation,
   peers: readonly Peer[],
 ): boolean {
   if (own.lineage === null) return false;
@@ -51,7 +51,7 @@ export function withNewerDesiredState(identity: Identity, record: ClusterRecord 
  */
 export function settledRecord(
   { remembered, standing }: Readonly<Record<'remembered' | 'standing', ClusterRecord>>,
-  own: Belonging,
+  own: ClusterAffiliation,
   peers: readonly Peer[],
 ): ClusterRecord {
   if (isOutdated(standing, remembered)) return remembered;

@@ -16,15 +16,15 @@ import { restoreAfterShutdown, waitForMissing } from './clean-shutdown.ts';
 import type { CitedFacts, Decision } from './decision.ts';
 import { isBoundByRollback, isCalledBack } from './going-back.ts';
 import {
-  type Answering,
+  bootstrapPeers,
   cite,
   dataClaim,
-  foundingPeers,
   type LifecycleFacts,
   lostMemberOf,
   namesOf,
   peersWithOtherStore,
   presentNodes,
+  type ReachableAnswer,
 } from './lifecycle-facts.ts';
 import { rebuiltElsewhere } from './succession.ts';
 
@@ -83,13 +83,13 @@ function restoreOnRequest(facts: LifecycleFacts, rule: 'S2' | 'S15', request: st
 type Voter = SnapshotOrigin['voters'][number];
 type Remembered = Pick<Identity, 'lineage' | 'clusterId' | 'withstood' | 'parent' | 'ancestors'> &
   Partial<Pick<Identity, 'plan'>>;
-type Heard = Pick<Answering, 'clusterId' | 'record'>;
+type ReachableCluster = Pick<ReachableAnswer, 'clusterId' | 'record'>;
 
 /**
  * S15: tells whether another reachable cluster continues this node's lineage, at an operator's
  * request or because all its data was lost. Also true if both clusters replace the same lineage.
  */
-export function isRebuiltFrom(own: Remembered, { clusterId, record }: Heard): boolean {
+export function isRebuiltFrom(own: Remembered, { clusterId, record }: ReachableCluster): boolean {
   if (record === null || clusterId === own.clusterId) return false;
   if (descendsFromAny(descentOf(record), own.withstood ?? [])) return false;
   if (ancestorsOf(record).some(({ lineage }) => lineage === lineageOfNode(own))) return true;
@@ -131,7 +131,7 @@ function askAboutStores(facts: LifecycleFacts, situation: string): Decision | nu
 
 /** S4: a local directory with the same path on each machine is not a shared backup store. */
 function askAboutSharing(facts: LifecycleFacts, situation: string): Decision | null {
-  const others = foundingPeers(facts).filter(({ storeIsEmpty }) => storeIsEmpty);
+  const others = bootstrapPeers(facts).filter(({ storeIsEmpty }) => storeIsEmpty);
   if (isRestoreRequested(facts) || others.length === 0) return null;
   const names = namesOf(others);
   return {
@@ -157,7 +157,7 @@ function askAboutSharing(facts: LifecycleFacts, situation: string): Decision | n
 function askAboutContents(facts: LifecycleFacts, situation: string): Decision | null {
   const { storeContent, storeUrl } = facts;
   if (isRestoreRequested(facts) || storeContent === null) return null;
-  const others = foundingPeers(facts).filter((peer) => peer.storeUrl === storeUrl);
+  const others = bootstrapPeers(facts).filter((peer) => peer.storeUrl === storeUrl);
   const cited = cite(facts, { present: presentNodes(facts) });
   const unread = others.filter((peer) => peer.storeContent === undefined);
   if (unread.length > 0) {
@@ -166,10 +166,10 @@ function askAboutContents(facts: LifecycleFacts, situation: string): Decision | 
   }
   const differing = others.filter((peer) => peer.storeContent !== storeContent);
   if (differing.length === 0) return null;
-  const host = differing.find((peer) => invites(peer, facts));
-  if (host !== undefined) {
+  const coordinator = differing.find((peer) => proposesRestoreWithUs(peer, facts));
+  if (coordinator !== undefined) {
     const reason =
-      `${situation}. The backup store has changed since ${host.name} proposed a restore. ` +
+      `${situation}. The backup store has changed since ${coordinator.name} proposed a restore. ` +
       'Waiting for that node to read it again';
     return { kind: 'wait', rule: 'S1', reason, facts: cited };
   }
@@ -200,7 +200,7 @@ function askAboutContents(facts: LifecycleFacts, situation: string): Decision | 
  */
 function askAboutNewest(facts: LifecycleFacts, situation: string): Decision | null {
   if (isRestoreRequested(facts)) return null;
-  const doubters = foundingPeers(facts).filter(({ storeIsInDoubt }) => storeIsInDoubt);
+  const doubters = bootstrapPeers(facts).filter(({ storeIsInDoubt }) => storeIsInDoubt);
   if (facts.store !== 'inDoubt' && doubters.length === 0) return null;
   const doubt =
     facts.store === 'inDoubt'
@@ -228,16 +228,16 @@ function askAboutNewest(facts: LifecycleFacts, situation: string): Decision | nu
 function decideSnapshot(facts: LifecycleFacts, situation: string): Decision {
   const { store, order, restorePolicy } = facts;
   const cited = cite(facts, { present: presentNodes(facts) });
-  const host = facts.peers.find((peer) => invites(peer, facts));
+  const coordinator = facts.peers.find((peer) => proposesRestoreWithUs(peer, facts));
   const request =
     order?.kind === 'approve'
       ? 'an operator approved the restore'
-      : `${host?.name} proposes the restore`;
-  const isRequested = order?.kind === 'approve' || host !== undefined;
+      : `${coordinator?.name} proposes the restore`;
+  const isRequested = order?.kind === 'approve' || coordinator !== undefined;
   // The node that proposes a restore has checked the snapshot's voters, but may not know of others.
   const named = (facts.origin?.voters ?? []).map(({ id }) => id);
-  const isInQuestion = ({ id }: Voter) => !isRequested || !named.includes(id);
-  const elsewhere = isRestoreRequested(facts) ? [] : votersElsewhere(facts).filter(isInQuestion);
+  const needsCheck = ({ id }: Voter) => !isRequested || !named.includes(id);
+  const elsewhere = isRestoreRequested(facts) ? [] : votersElsewhere(facts).filter(needsCheck);
   // The address and machine are included because another node may have the name by now.
   const missing = elsewhere
     .map(({ name, peerUrls, machine }) =>
@@ -319,16 +319,18 @@ function votersElsewhere(facts: LifecycleFacts): SnapshotOrigin['voters'] {
   const { machine, machineIsUnknown } = facts;
   const data = dataClaim(facts.data, identity);
   const own = { ...identity, data, lostMember, machine, machineIsUnknown };
-  const founders = [own, ...foundingPeers(facts)];
+  const founders = [own, ...bootstrapPeers(facts)];
   const inPlaceOf = ({ id = '', name, peerUrls }: Voter) =>
     founders.filter((node) => {
       if (node === own && id === lostMember) return true;
-      const isAtHome = peerUrls.includes(node.peerUrl) && !isLoopbackPeerUrl(node.peerUrl);
+      const isAtSameAddress = peerUrls.includes(node.peerUrl) && !isLoopbackPeerUrl(node.peerUrl);
       // A new machine may have the address of one that is only switched off. A member that never
       // served has no name, so only its address identifies it. An unnamed node lost its generated
       // name with its disk, but its machine remembers which member it was.
       const isKnown = node.name === name || name === '' || node.lostMember === id;
-      return node.data === 'lost' ? isAtHome || node.name === name : isAtHome && isKnown;
+      return node.data === 'lost'
+        ? isAtSameAddress || node.name === name
+        : isAtSameAddress && isKnown;
     });
   const voters = lastVoters(origin, facts.data);
   const areSuccessors =
@@ -380,13 +382,13 @@ function machinesOf(voters: SnapshotOrigin['voters']): CitedFacts {
  * request to one node counts for all nodes (S1).
  */
 export function isRestoreRequested(facts: LifecycleFacts): boolean {
-  const hosts = facts.peers.filter((peer) => invites(peer, facts));
-  const isInvited = hosts.some(({ plan }) => plan?.proposal?.snapshot?.isOrdered === true);
-  return facts.order?.kind === 'approve' || isInvited;
+  const hosts = facts.peers.filter((peer) => proposesRestoreWithUs(peer, facts));
+  const isRequestedOnPeer = hosts.some(({ plan }) => plan?.proposal?.snapshot?.isOrdered === true);
+  return facts.order?.kind === 'approve' || isRequestedOnPeer;
 }
 
 /** Tells whether a peer coordinates a restore that includes this node. */
-function invites({ liveness, plan }: Peer, { identity }: LifecycleFacts): boolean {
+function proposesRestoreWithUs({ liveness, plan }: Peer, { identity }: LifecycleFacts): boolean {
   const proposal = plan?.proposal;
   return (
     liveness === 'alive' &&

@@ -1,5 +1,5 @@
 import type { ClusterSummary, Peer } from '../facts.ts';
-import { isToLeave, leftByOrder } from '../membership/size.ts';
+import { isToLeave, leftOnRequest } from '../membership/size.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
 import { abandonBackup, advise, resetNodes, runCommand, takeAction } from '../remedy.ts';
 import { hazardWithMembers, versionConflictWithData } from '../versions/fit.ts';
@@ -17,7 +17,6 @@ import {
 import type { Decision } from './decision.ts';
 import { rollbackLacksQuorum } from './going-back.ts';
 import {
-  type Answering,
   cite,
   dataClaim,
   hadLeft,
@@ -25,6 +24,7 @@ import {
   lostMemberOf,
   namesOf,
   presentNodes,
+  type ReachableAnswer,
 } from './lifecycle-facts.ts';
 import { decideNewAddress } from './new-address.ts';
 import { decideWithFormerData, decideWithOlderData, describeOlderCopy } from './older-copy.ts';
@@ -89,8 +89,8 @@ function decideWithData(facts: LifecycleFacts): Decision {
       facts: cite(facts, { adoptedPid }),
     };
   }
-  const held = waitForSuccessor(facts) ?? askForeignData(facts) ?? waitForShutdownClaim(facts);
-  if (held !== null) return held;
+  const blocked = waitForSuccessor(facts) ?? askForeignData(facts) ?? waitForShutdownClaim(facts);
+  if (blocked !== null) return blocked;
   if (answer.kind === 'answers') {
     const memberId = memberOfData(facts);
     const listed = answer.members.some(({ id }) => id === memberId);
@@ -135,27 +135,28 @@ function restartReason({ data }: LifecycleFacts): string {
 /** S23: checks the etcd version against the local data and against the running members. */
 function askForOtherEtcd(facts: LifecycleFacts): Decision | null {
   const { etcdVersion, lastEtcdVersion, peers, identity } = facts;
-  const beside = peers
+  const clusterPeers = peers
     .filter(runsWithQuorum)
     .filter(({ clusterId }) => clusterId !== null && clusterId === identity.clusterId);
-  const misfit =
+  const conflict =
     (lastEtcdVersion === null ? null : versionConflictWithData(etcdVersion, lastEtcdVersion)) ??
     hazardWithMembers(
       etcdVersion,
-      beside.map((peer) => peer.etcdVersion),
+      clusterPeers.map((peer) => peer.etcdVersion),
     );
-  if (misfit === null) return null;
+  if (conflict === null) return null;
   const cited = cite(facts, { etcdVersion, lastEtcdVersion });
-  const advice = advise(takeAction('change-flags', misfit.remedy));
-  return { kind: 'ask', rule: 'S23', reason: misfit.sentence, ...advice, facts: cited };
+  const advice = advise(takeAction('change-flags', conflict.remedy));
+  return { kind: 'ask', rule: 'S23', reason: conflict.sentence, ...advice, facts: cited };
 }
 
 /** S3: old data is moved aside only once the cluster has a free seat for this node. */
-function rejoinAfterRemoval(facts: LifecycleFacts, answer: Answering): Decision {
+function rejoinAfterRemoval(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { identity } = facts;
   const id = identity.memberId;
-  const isOrdered = leftByOrder({ id }, identity) || isToLeave({ id }, answer.record ?? identity);
-  const how = isOrdered
+  const isRequested =
+    leftOnRequest({ id }, identity) || isToLeave({ id }, answer.record ?? identity);
+  const how = isRequested
     ? 'left the cluster at an operator’s request'
     : 'was removed from the cluster';
   const removed = `${id === null ? 'this node’s member' : `member ${id}`} ${how}`;
@@ -174,10 +175,10 @@ function rejoinAfterRemoval(facts: LifecycleFacts, answer: Answering): Decision 
   };
 }
 
-function decideWithReachableCluster(facts: LifecycleFacts, answer: Answering): Decision {
+function decideWithReachableCluster(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { identity } = facts;
-  const held = waitForOwnPeers(facts, answer) ?? waitForOwnCluster(facts, answer);
-  if (held !== null) return held;
+  const blocked = waitForOwnPeers(facts, answer) ?? waitForOwnCluster(facts, answer);
+  if (blocked !== null) return blocked;
   if (isRebuiltFrom(identity, answer)) return rejoinRebuilt(facts, answer);
   const decision = askForOtherSize(facts, answer) ?? decideAdmission(facts, answer);
   if (decision.kind !== 'act') return decision;
@@ -261,7 +262,7 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
     rule: 'S2',
     facts: cite(facts, { dataHolders: namesOf(holders) }),
   } as const;
-  if (isPastQuorum(facts, holders)) {
+  if (isQuorumUnrecoverable(facts, holders)) {
     const members = holders.filter(({ wasRemoved }) => !wasRemoved);
     const on = (members.length === 0 ? holders : members).map(({ name }) => name);
     const reason =
@@ -279,7 +280,7 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
  * Tells whether all nodes are present but too few have data for a quorum. The size comes from the
  * nodes with data, because a new node's own flags may not match their cluster.
  */
-function isPastQuorum(facts: LifecycleFacts, holders: readonly Peer[]): boolean {
+function isQuorumUnrecoverable(facts: LifecycleFacts, holders: readonly Peer[]): boolean {
   const size = holders.reduce((most, { requiredSize }) => Math.max(most, requiredSize), 1);
   return (
     presentNodes(facts) + holders.length >= size &&
@@ -372,8 +373,8 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
     requiredSize === 1
       ? 'this single node has no data'
       : `all ${requiredSize} nodes are present and none has data`;
-  const unfound = isRestoreRequested(facts) ? null : waitForDiscovery(facts, situation);
-  if (unfound !== null) return unfound;
+  const discoveryWait = isRestoreRequested(facts) ? null : waitForDiscovery(facts, situation);
+  if (discoveryWait !== null) return discoveryWait;
   const unheard = isRestoreRequested(facts) ? null : askAboutEtcdWithoutGossip(facts, situation);
   if (unheard !== null) return unheard;
   switch (facts.store) {

@@ -1,12 +1,12 @@
 import type { DataOwner, OwnData } from '../disk-facts.ts';
 import type { BootstrapPlan, ClusterAnswer, Identity, Peer, PlannedMember } from '../facts.ts';
-import { isLiving } from '../membership/signs-of-life.ts';
+import { isAliveOrSuspect } from '../membership/signs-of-life.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
 import { ancestorsOf } from './ancestry.ts';
-import { foundingPeers, type LifecycleFacts } from './lifecycle-facts.ts';
+import { bootstrapPeers, type LifecycleFacts } from './lifecycle-facts.ts';
 import { type PlanStep, planStep } from './plan.ts';
 
-type Known = Pick<LifecycleFacts, 'identity' | 'peers' | 'order' | 'vouchedPlan'>;
+type RollbackFacts = Pick<LifecycleFacts, 'identity' | 'peers' | 'order' | 'vouchedPlan'>;
 
 /** Tells whether a peer coordinates a restore that would replace this node's running cluster. */
 export function proposesToReplace(
@@ -17,7 +17,7 @@ export function proposesToReplace(
   const { plan } = peer;
   const proposal = plan?.proposal;
   return (
-    isLiving(peer) &&
+    isAliveOrSuspect(peer) &&
     !isCalledOff({ plan }, identity) &&
     lineage !== null &&
     proposal?.snapshot?.replaces === lineage &&
@@ -50,7 +50,10 @@ export function isBoundByRollback({ plan, nodeId, lineage }: Identity): boolean 
  * S2: tells whether this node is bound by a rollback plan while its cluster serves without the
  * coordinator. The coordinator is gone, or has carried out the plan without this node.
  */
-export function isForsaken({ identity, peers }: Pick<Known, 'identity' | 'peers'>): boolean {
+export function isRollbackOrphaned({
+  identity,
+  peers,
+}: Pick<RollbackFacts, 'identity' | 'peers'>): boolean {
   if (!isBoundByRollback(identity)) return false;
   const coordinator = peers.find(({ nodeId }) => nodeId === identity.plan?.plan.coordinator);
   return coordinator?.liveness !== 'alive' || coordinator.plan?.stage !== 'acknowledged';
@@ -60,7 +63,7 @@ export function isForsaken({ identity, peers }: Pick<Known, 'identity' | 'peers'
  * Returns the lineage that a running e2d was asked to discard. A manual restore does not count: it
  * ran while e2d was stopped, and only an operator may undo it.
  */
-function leftByOrder({ snapshot }: BootstrapPlan): string | undefined {
+function lineageToDiscard({ snapshot }: BootstrapPlan): string | undefined {
   return snapshot?.isByHand ? undefined : snapshot?.replaces;
 }
 
@@ -73,7 +76,7 @@ function leftByOrder({ snapshot }: BootstrapPlan): string | undefined {
 export function withoutStaleRollback(identity: Identity, data: OwnData): Identity {
   const { plan } = identity;
   if (isBoundByRollback(identity)) return { ...identity, plan: null };
-  const replaces = plan && leftByOrder(plan.plan);
+  const replaces = plan && lineageToDiscard(plan.plan);
   if (plan?.stage !== 'committed' || !replaces || data.kind !== 'readable') return identity;
   return { ...withoutVersion(identity), ...data.member, lineage: replaces, plan: null };
 }
@@ -98,23 +101,24 @@ export function withoutNeedlessRestore(identity: Identity, data: OwnData): Ident
 }
 
 /** A plan that a node launched on a request to discard a lineage, and that lineage. */
-interface Departure {
+interface LaunchedRollback {
   readonly plan: BootstrapPlan;
   readonly left: string;
 }
 
 /** Returns null once the new cluster has served here, or the node has rejoined the old one. */
-function departureOf({ plan, memberId }: Identity): Departure | null {
-  const left = plan?.stage === 'launched' && memberId === null ? leftByOrder(plan.plan) : undefined;
+function launchedRollbackOf({ plan, memberId }: Identity): LaunchedRollback | null {
+  const left =
+    plan?.stage === 'launched' && memberId === null ? lineageToDiscard(plan.plan) : undefined;
   return plan === null || left === undefined ? null : { plan: plan.plan, left };
 }
 
 /** Tells whether this node left its lineage on request and has no new cluster yet. */
-export function hasDeparted(identity: Identity): boolean {
-  return departureOf(identity) !== null;
+export function hasLeftLineage(identity: Identity): boolean {
+  return launchedRollbackOf(identity) !== null;
 }
 
-function isFollowedBy({ plan }: Departure, peer: Peer): boolean {
+function isFollowedBy({ plan }: LaunchedRollback, peer: Peer): boolean {
   return peer.liveness === 'alive' && (peer.plan?.id === plan.id || peer.lineage === plan.id);
 }
 
@@ -123,16 +127,16 @@ function isFollowedBy({ plan }: Departure, peer: Peer): boolean {
  * their data moved. The old cluster, or its replacement, keeps serving. The new one never will.
  */
 export function rollbackLacksQuorum(
-  { identity, peers }: Pick<Known, 'identity' | 'peers'>,
+  { identity, peers }: Pick<RollbackFacts, 'identity' | 'peers'>,
   answer: ClusterAnswer,
 ): boolean {
-  const departure = departureOf(identity);
-  if (departure === null || answer.kind !== 'answers' || answer.record === null) return false;
-  const { plan, left } = departure;
+  const rollback = launchedRollbackOf(identity);
+  if (rollback === null || answer.kind !== 'answers' || answer.record === null) return false;
+  const { plan, left } = rollback;
   const { record } = answer;
   const known = [record.lineage, ...ancestorsOf(record).map(({ lineage }) => lineage)];
   if (record.lineage === plan.id || !known.includes(left)) return false;
-  const followers = peers.filter((peer) => isFollowedBy(departure, peer));
+  const followers = peers.filter((peer) => isFollowedBy(rollback, peer));
   return 1 + followers.length < quorumOf(plan.members.length);
 }
 
@@ -143,19 +147,19 @@ export function rollbackLacksQuorum(
 export function isNeededByOldCluster({
   identity,
   peers,
-}: Pick<Known, 'identity' | 'peers'>): boolean {
-  const departure = departureOf(identity);
-  if (departure === null) return false;
-  const { plan, left } = departure;
+}: Pick<RollbackFacts, 'identity' | 'peers'>): boolean {
+  const rollback = launchedRollbackOf(identity);
+  if (rollback === null) return false;
+  const { plan, left } = rollback;
   const needed = quorumOf(plan.members.length);
-  const followers = peers.filter((peer) => isFollowedBy(departure, peer));
+  const followers = peers.filter((peer) => isFollowedBy(rollback, peer));
   const stayed = peers.filter(
     (peer) =>
       peer.liveness === 'alive' &&
       peer.data === 'readable' &&
       peer.lineage === left &&
       !peer.wasRemoved &&
-      !isFollowedBy(departure, peer),
+      !isFollowedBy(rollback, peer),
   );
   const together = 1 + followers.length + stayed.length;
   return stayed.length > 0 && 1 + followers.length < needed && together >= needed;
@@ -167,53 +171,67 @@ export function isNeededByOldCluster({
  * They wait for this node's data, and this node waits for them. A node that is about to follow the
  * plan does not count as looking.
  */
-export function isLostAgain({ identity, peers }: Pick<Known, 'identity' | 'peers'>): boolean {
+export function isLostAgain({
+  identity,
+  peers,
+}: Pick<RollbackFacts, 'identity' | 'peers'>): boolean {
   const { stage, plan } = identity.plan ?? {};
   const { snapshot, members = [] } = plan ?? {};
-  const isOfLoss = snapshot !== undefined && snapshot.replaces === undefined && !snapshot.isByHand;
-  if (stage !== 'launched' || identity.memberId !== null || !isOfLoss) return false;
-  const seeking = foundingPeers({ identity, peers }).filter(
+  const isAfterDataLoss =
+    snapshot !== undefined && snapshot.replaces === undefined && !snapshot.isByHand;
+  if (stage !== 'launched' || identity.memberId !== null || !isAfterDataLoss) return false;
+  const seeking = bootstrapPeers({ identity, peers }).filter(
     (peer) => peer.status === 'surveying' && (peer.plan === null || peer.plan.stage === 'launched'),
   );
   const lost = members.filter(
     (member) =>
-      member.nodeId !== identity.nodeId && seeking.some((peer) => isInPlaceOf(peer, member)),
+      member.nodeId !== identity.nodeId && seeking.some((peer) => isSameNodeAs(peer, member)),
   );
   const isLost = members.length - lost.length < quorumOf(members.length);
   return isLost && !peers.some(runsWithQuorum);
 }
 
 /** A new machine may have the address of one that is only switched off. */
-function isInPlaceOf(peer: Peer, { nodeId, name, peerUrl }: PlannedMember): boolean {
+function isSameNodeAs(peer: Peer, { nodeId, name, peerUrl }: PlannedMember): boolean {
   const isKnown = peer.name === name || peer.data === 'lost' || peer.wasMember === true;
   return peer.nodeId === nodeId || (peer.peerUrl === peerUrl && isKnown);
 }
 
 /** Returns the identity of a node that has got back its data from before it left its lineage. */
-export function backInLineage(identity: Identity, owner: DataOwner): Identity {
-  const departure = departureOf(identity);
-  return departure === null
+export function identityAfterUndo(identity: Identity, owner: DataOwner): Identity {
+  const rollback = launchedRollbackOf(identity);
+  return rollback === null
     ? identity
-    : { ...withoutVersion(identity), ...owner, lineage: departure.left, plan: null };
+    : { ...withoutVersion(identity), ...owner, lineage: rollback.left, plan: null };
 }
 
 /**
  * Returns the peers, minus any proposal to discard our lineage that our cluster did not confirm.
  */
-export function believed({ identity, peers, vouchedPlan }: Omit<Known, 'order'>): readonly Peer[] {
+export function withoutUnconfirmedPlans({
+  identity,
+  peers,
+  vouchedPlan,
+}: Omit<RollbackFacts, 'order'>): readonly Peer[] {
   if (identity.plan !== null) return peers;
   return peers.map((peer) => {
-    const isUnproven = proposesToReplace(peer, identity) && peer.plan?.id !== vouchedPlan;
-    return isUnproven || isCalledOff(peer, identity) ? { ...peer, plan: null } : peer;
+    const isUnconfirmed = proposesToReplace(peer, identity) && peer.plan?.id !== vouchedPlan;
+    return isUnconfirmed || isCalledOff(peer, identity) ? { ...peer, plan: null } : peer;
   });
 }
 
 /** Returns the next step of a rollback plan, given what this node knows about its peers. */
-export function rollbackPlanStep(known: Known): PlanStep {
+export function rollbackPlanStep(known: RollbackFacts): PlanStep {
   const restore = { choice: null, hasFetched: true, order: known.order };
   const isCalledOff = known.order?.kind === 'callOff';
   const { identity } = known;
-  return planStep({ identity, peers: believed(known), nonce: '', restore, isCalledOff });
+  return planStep({
+    identity,
+    peers: withoutUnconfirmedPlans(known),
+    nonce: '',
+    restore,
+    isCalledOff,
+  });
 }
 
 /**
@@ -221,7 +239,7 @@ export function rollbackPlanStep(known: Known): PlanStep {
  * plan, or to release it. At other times etcd is run and supervised as usual, because a wait for
  * another node may never end.
  */
-export function isCalledBack(known: Known): boolean {
+export function isCalledBack(known: RollbackFacts): boolean {
   const { identity, vouchedPlan } = known;
   const step = rollbackPlanStep(known);
   if (isBoundByRollback(identity)) return step.kind !== 'wait';

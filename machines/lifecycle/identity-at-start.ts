@@ -1,11 +1,11 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity } from '../facts.ts';
 import { isLoopbackPeerUrl, isSameAddress } from '../quorum.ts';
-import { nameOfUnnamed } from './admission.ts';
+import { generatedNodeName } from './admission.ts';
 import { withTlsAfterRestore } from './restored-alone.ts';
 
 /** The node as its configuration describes it. */
-export interface StartedAs {
+export interface ConfiguredNode {
   /** Null if no name is configured. */
   readonly name: string | null;
   readonly peerUrl: string;
@@ -38,8 +38,8 @@ export type IdentityAtStart =
 export function withIdsOfData(remembered: Identity, data: OwnData): Identity {
   const { plan, memberId, lineage } = remembered;
   const member = data.kind === 'readable' ? data.member : null;
-  const isBorn = plan?.stage === 'launched' && plan.plan.snapshot === undefined;
-  if (!isBorn || memberId !== null || member === null) return remembered;
+  const wasBootstrapped = plan?.stage === 'launched' && plan.plan.snapshot === undefined;
+  if (!wasBootstrapped || memberId !== null || member === null) return remembered;
   const { memberId: id, clusterId } = member;
   return { ...remembered, memberId: id, clusterId, lineage: lineage ?? plan.plan.id, plan: null };
 }
@@ -58,7 +58,7 @@ export function withIdsOfData(remembered: Identity, data: OwnData): Identity {
  * for a new cluster. A restored cluster starts with the size that it had before.
  */
 export function identityAtStart(
-  started: StartedAs,
+  started: ConfiguredNode,
   stored: Identity | null,
   data: OwnData,
 ): IdentityAtStart {
@@ -66,7 +66,7 @@ export function identityAtStart(
   const isBound = remembered?.memberId || remembered?.plan || data.kind !== 'none';
   const { peerUrl, requiredSize } = started;
   if (remembered === null || !isBound) {
-    const keeps = { ...keptByNewcomer(remembered), ...movedWithoutIdentity(data, peerUrl) };
+    const keeps = { ...keptByNewIdentity(remembered), ...movedWithoutIdentity(data, peerUrl) };
     return { kind: 'new', nodeId: null, keeps };
   }
   const name = started.name ?? remembered.name;
@@ -74,8 +74,8 @@ export function identityAtStart(
   const wanted = { ...movedTo(peerUrl, remembered), name, requiredSize: size.requiredSize };
   if (isSame(remembered, wanted)) return { kind: 'known', identity: remembered };
   if (remembered.memberId === null && data.kind === 'none') {
-    const nodeId = isAwaited(remembered) ? remembered.nodeId : null;
-    return { kind: 'new', nodeId, keeps: keptByNewcomer(remembered) };
+    const nodeId = coordinatesPlan(remembered) ? remembered.nodeId : null;
+    return { kind: 'new', nodeId, keeps: keptByNewIdentity(remembered) };
   }
   return (
     refuseStart(remembered, wanted, { data, dataDir: started.dataDir }) ?? {
@@ -133,19 +133,19 @@ function movedWithoutIdentity(data: OwnData, peerUrl: string): Partial<Identity>
 }
 
 /** A new identity keeps only the cluster for which the node was a standby (S2). */
-function keptByNewcomer(before: Identity | null): Partial<Identity> {
+function keptByNewIdentity(before: Identity | null): Partial<Identity> {
   const { standsBy } = before ?? {};
   return standsBy === undefined ? {} : { standsBy };
 }
 
-export function newcomer(
-  { name, peerUrl, requiredSize }: StartedAs,
+export function newIdentity(
+  { name, peerUrl, requiredSize }: ConfiguredNode,
   nodeId: string,
   keeps: Partial<Identity>,
 ): Identity {
   return {
     nodeId,
-    name: name ?? nameOfUnnamed(nodeId),
+    name: name ?? generatedNodeName(nodeId),
     peerUrl,
     requiredSize,
     memberId: null,
@@ -160,7 +160,7 @@ export function newcomer(
  * Tells whether other nodes wait for this node as the coordinator of their plan. It then keeps its
  * id, because only the coordinator can tell them that the plan is cancelled.
  */
-function isAwaited({ nodeId, plan }: Identity): boolean {
+function coordinatesPlan({ nodeId, plan }: Identity): boolean {
   return plan?.plan.coordinator === nodeId && plan.plan.members.length > 1;
 }
 

@@ -1,7 +1,7 @@
 import type { DataOwner } from '../disk-facts.ts';
 import type { Identity, Member } from '../facts.ts';
 import { votersOf } from '../quorum.ts';
-import { newcomer, type StartedAs } from './identity-at-start.ts';
+import { type ConfiguredNode, newIdentity } from './identity-at-start.ts';
 
 /** An etcd that another manager runs, and the members that it reports. */
 export interface SeenMember {
@@ -14,15 +14,15 @@ export interface SeenMember {
  * machine now, or else the last one. Anything remembered about a different cluster is dropped.
  */
 export function shadowIdentity(
-  started: StartedAs,
+  started: ConfiguredNode,
   { remembered, seen }: { readonly remembered: Identity | null; readonly seen: SeenMember | null },
   newNodeId: () => string,
 ): Identity {
   const { peerUrl } = started;
-  if (seen === null) return remembered ?? newcomer(started, newNodeId(), {});
+  if (seen === null) return remembered ?? newIdentity(started, newNodeId(), {});
   const { memberId, clusterId } = seen.owner;
   const isKnown = remembered?.clusterId === clusterId;
-  const known = isKnown ? remembered : newcomer(started, remembered?.nodeId ?? newNodeId(), {});
+  const known = isKnown ? remembered : newIdentity(started, remembered?.nodeId ?? newNodeId(), {});
   const listed = seen.members.find(({ id }) => id === memberId)?.name;
   return {
     ...known,

@@ -5,10 +5,10 @@ import type {
   ClusterAnswer,
   ClusterId,
   DataClaim,
+  EtcdWithoutGossip,
   Identity,
   OperatorRestoreRequest,
   Peer,
-  Unheard,
 } from '../facts.ts';
 import { mayBeMember } from '../member-marks.ts';
 import { isSameScheme } from '../schemes.ts';
@@ -20,7 +20,7 @@ export interface LifecycleFacts {
   readonly data: OwnData;
   /** A message about another program that listens on one of etcd's addresses, or null. */
   readonly occupied: string | null;
-  /** See `HostSurvey`. Null while the machine still has this node's addresses. */
+  /** See `HostCheck`. Null while the machine still has this node's addresses. */
   readonly lostAddress: string | null;
   readonly identity: Identity;
   /** This machine's cloud instance id, or null if it is unknown. */
@@ -33,7 +33,7 @@ export interface LifecycleFacts {
   readonly removedByCluster: boolean;
   readonly answer: ClusterAnswer;
   readonly peers: readonly Peer[];
-  readonly unheard: Unheard;
+  readonly unheard: EtcdWithoutGossip;
   /** A message for each `--peer-discovery` source that has not returned the other nodes. */
   readonly undiscovered: readonly string[];
   /** The version of the etcd that would be started. */
@@ -64,7 +64,7 @@ export interface LifecycleFacts {
   readonly shutdownCheck?: ShutdownCheck | undefined;
 }
 
-export type Answering = Extract<ClusterAnswer, { kind: 'answers' }>;
+export type ReachableAnswer = Extract<ClusterAnswer, { kind: 'answers' }>;
 
 /** Returns the member whose data was here, if the data is gone and the machine remembers it. */
 export function lostMemberOf(data: OwnData): LostMember | undefined {
@@ -91,18 +91,18 @@ export function hadLeft(peer: Peer, origin: SnapshotOrigin | null | undefined): 
   return isCovered && voters.every(({ id }) => id !== undefined && !mayBeMember(peer, id));
 }
 
-type Sight = Pick<LifecycleFacts, 'peers' | 'identity'>;
+type PeerView = Pick<LifecycleFacts, 'peers' | 'identity'>;
 
 /** Returns the peers that could take part in creating or restoring a cluster. */
-export function foundingPeers(facts: Sight): readonly Peer[] {
+export function bootstrapPeers(facts: PeerView): readonly Peer[] {
   const { peerUrl } = facts.identity;
-  return willingPeers(facts).filter((peer) => isSameScheme(peer.peerUrl, peerUrl));
+  return eligiblePeers(facts).filter((peer) => isSameScheme(peer.peerUrl, peerUrl));
 }
 
 /** Returns the nodes that could take part if they used the same scheme as this node. */
-export function foundersOfOtherScheme(facts: Sight): readonly Peer[] {
-  const founding = foundingPeers(facts);
-  return willingPeers(facts).filter((peer) => !founding.includes(peer));
+export function bootstrapPeersWithOtherScheme(facts: PeerView): readonly Peer[] {
+  const sameScheme = bootstrapPeers(facts);
+  return eligiblePeers(facts).filter((peer) => !sameScheme.includes(peer));
 }
 
 /** Returns the peers that are also looking for a cluster, but use a different backup store. */
@@ -122,19 +122,19 @@ export function peersWithOtherStore({
  * does a peer that has not followed the restore yet and lists other snapshots than the coordinator
  * did. The coordinator is bound by its plan, and does not list again until it releases the plan.
  */
-export function doubtsChosenSnapshot(
+export function disputesChosenSnapshot(
   { nodeId, liveness, plan, ...seen }: Peer,
   { id, members, snapshot }: BootstrapPlan,
   { storeContent = null }: Partial<Pick<LifecycleFacts, 'storeContent'>>,
 ): boolean {
   const isChosen = snapshot?.isOrdered === true || snapshot?.replaces !== undefined;
   const isAwaited = plan?.id !== id && members.some((member) => member.nodeId === nodeId);
-  const findsOthers =
+  const seesOtherSnapshots =
     snapshot !== undefined && isAwaited && (seen.storeContent ?? storeContent) !== storeContent;
-  return liveness === 'alive' && !isChosen && (seen.storeIsInDoubt === true || findsOthers);
+  return liveness === 'alive' && !isChosen && (seen.storeIsInDoubt === true || seesOtherSnapshots);
 }
 
-function willingPeers(facts: Sight): readonly Peer[] {
+function eligiblePeers(facts: PeerView): readonly Peer[] {
   return facts.peers.filter(
     (peer) =>
       peer.liveness === 'alive' &&
@@ -145,7 +145,7 @@ function willingPeers(facts: Sight): readonly Peer[] {
 }
 
 export function presentNodes(facts: LifecycleFacts): number {
-  return 1 + foundingPeers(facts).length;
+  return 1 + bootstrapPeers(facts).length;
 }
 
 /** Returns the facts that every decision cites, plus those specific to this one. */

@@ -86,6 +86,6 @@ function isMajorityWithoutQuorum({ peers, identity }: LifecycleFacts): boolean {
   const clusterPeers = peers.filter(
     ({ liveness, clusterId }) => liveness === 'alive' && clusterId === identity.clusterId,
   );
-  const isServed = clusterPeers.some(({ status }) => status === 'running');
-  return !isServed && 1 + clusterPeers.length >= quorumOf(identity.requiredSize);
+  const hasQuorum = clusterPeers.some(({ status }) => status === 'running');
+  return !hasQuorum && 1 + clusterPeers.length >= quorumOf(identity.requiredSize);
 }

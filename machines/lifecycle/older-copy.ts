@@ -1,4 +1,4 @@
-import type { DataOwner, LogReach, OwnData } from '../disk-facts.ts';
+import type { DataOwner, LogHighWaterMark, OwnData } from '../disk-facts.ts';
 import type { LogEnd, Peer, PeerLog } from '../facts.ts';
 import { quorumOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
@@ -6,7 +6,7 @@ import { decideAdmission } from './admission.ts';
 import type { CitedFacts, Decision } from './decision.ts';
 import { cite, type LifecycleFacts, namesOf } from './lifecycle-facts.ts';
 
-export type Readable = Extract<OwnData, { readonly kind: 'readable' }>;
+export type ReadableData = Extract<OwnData, { readonly kind: 'readable' }>;
 
 const recoverIfLost = runCommand(['recover'], { when: 'If it is permanently lost' });
 
@@ -16,22 +16,28 @@ export function isSameMember(a: DataOwner | null, b: DataOwner | null): boolean 
 }
 
 /** Marks data as an older copy if the same member's log is recorded to have been longer. */
-export function withReach(data: Readable, reach: LogReach | null): Readable {
+export function withHighWaterMark(
+  data: ReadableData,
+  highWaterMark: LogHighWaterMark | null,
+): ReadableData {
   const { member, logEnd } = data;
-  if (reach === null || member === null || logEnd === undefined) return data;
-  if (!isSameMember(reach, member) || logEnd.index >= reach.index) return data;
-  const { voters } = reach;
-  return { ...data, reached: reach.index, ...(voters && { votersThen: voters.length }) };
+  if (highWaterMark === null || member === null || logEnd === undefined) return data;
+  if (!isSameMember(highWaterMark, member) || logEnd.index >= highWaterMark.index) return data;
+  const { voters } = highWaterMark;
+  return { ...data, reached: highWaterMark.index, ...(voters && { votersThen: voters.length }) };
 }
 
 /** Marks data that belongs to a different member than the one that last ran on this machine. */
-export function withLastMember(data: Readable, last: Readable['ranLast'] | null): Readable {
+export function withLastMember(
+  data: ReadableData,
+  last: ReadableData['ranLast'] | null,
+): ReadableData {
   const { member } = data;
   if (!last || member === null) return data;
   return isSameMember(last, member) ? data : { ...data, ranLast: last };
 }
 
-export function logOf({ logEnd, reached, ranLast }: Readable): PeerLog | undefined {
+export function logOf({ logEnd, reached, ranLast }: ReadableData): PeerLog | undefined {
   return logEnd && { ...logEnd, isOlder: reached !== undefined || ranLast !== undefined };
 }
 
@@ -88,7 +94,7 @@ export function decideWithOlderData(facts: LifecycleFacts): Decision | null {
     `this node's data is an older copy: its raft log ends at entry ${cited.logEnd} instead of ` +
     `${reached}`;
   if (answer.kind !== 'answers') {
-    return mayVoteAgain(facts) ? null : waitForRest(facts, sentence, cited);
+    return mayVoteAgain(facts) ? null : waitForMissingEntries(facts, sentence, cited);
   }
   const decision = decideAdmission(facts, answer);
   if (decision.kind !== 'act') return decision;
@@ -100,10 +106,14 @@ export function decideWithOlderData(facts: LifecycleFacts): Decision | null {
   };
 }
 
-function waitForRest(facts: LifecycleFacts, sentence: string, cited: CitedFacts): Decision {
+function waitForMissingEntries(
+  facts: LifecycleFacts,
+  sentence: string,
+  cited: CitedFacts,
+): Decision {
   const common = { rule: 'S2', facts: cite(facts, cited) } as const;
   const { logs, lost, newcomers } = knownLogs(facts);
-  const missing = membersOf(facts) - logs.length - lost;
+  const missing = memberCount(facts) - logs.length - lost;
   // As many nodes are present as the cluster has members, so no other is expected to come.
   if (missing > 0 && newcomers.length >= missing) {
     const names = namesOf(newcomers);
@@ -116,7 +126,7 @@ function waitForRest(facts: LifecycleFacts, sentence: string, cited: CitedFacts)
       ...advise(takeAction('start-members', 'Bring that machine or its disk back.'), recoverIfLost),
     };
   }
-  return restIsLost(facts)
+  return missingEntriesAreLost(facts)
     ? {
         kind: 'ask',
         ...common,
@@ -142,10 +152,10 @@ function waitForRest(facts: LifecycleFacts, sentence: string, cited: CitedFacts)
  */
 function mayVoteAgain(facts: LifecycleFacts): boolean {
   const { nodeId } = facts.identity;
-  const size = membersOf(facts);
+  const size = memberCount(facts);
   const { logs, lost } = knownLogs(facts);
   const before = logs.findIndex((log) => log.nodeId === nodeId);
-  if (before < 0 || logs.length + lost < size || restIsLost(facts)) return false;
+  if (before < 0 || logs.length + lost < size || missingEntriesAreLost(facts)) return false;
   const voters = logs.filter(({ isOlder }, at) => at > 0 && (!isOlder || at <= before));
   return voters.length < quorumOf(size);
 }
@@ -155,18 +165,18 @@ function mayVoteAgain(facts: LifecycleFacts): boolean {
  * members had acknowledged them, and only the backup store may still have them. A cluster whose
  * disks were all reverted has lost no disk, and continues with what it has.
  */
-function restIsLost(facts: LifecycleFacts): boolean {
+function missingEntriesAreLost(facts: LifecycleFacts): boolean {
   const { data } = facts;
   const { logs, lost } = knownLogs(facts);
   const reached = data.kind === 'readable' ? (data.reached ?? 0) : 0;
-  const areAllKnown = logs.length + lost >= membersOf(facts);
+  const areAllKnown = logs.length + lost >= memberCount(facts);
   return lost > 0 && areAllKnown && logs.every(({ index }) => index < reached);
 }
 
 /**
  * The cluster may have grown since the copy was made, and the state dir may be as old as the copy.
  */
-function membersOf({ data, identity }: LifecycleFacts): number {
+function memberCount({ data, identity }: LifecycleFacts): number {
   const { votersThen = 0 } = data.kind === 'readable' ? data : {};
   return Math.max(identity.requiredSize, votersThen);
 }
@@ -197,8 +207,10 @@ function knownLogs({ data, identity, peers }: LifecycleFacts) {
   const isOurs = ({ lostMember }: Peer) =>
     data.kind === 'readable' && data.members?.some(({ id }) => id === lostMember) === true;
   const empty = peers.filter(({ liveness, data }) => liveness === 'alive' && data === 'none');
-  const emptied = clusterPeers.filter((peer) => peer.data === 'lost' || peer.data === 'unreadable');
-  const lost = emptied.length + empty.filter(isOurs).length;
+  const peersWithLostData = clusterPeers.filter(
+    (peer) => peer.data === 'lost' || peer.data === 'unreadable',
+  );
+  const lost = peersWithLostData.length + empty.filter(isOurs).length;
   return { logs, lost, newcomers: empty.filter((peer) => !peer.wasMember) };
 }
 

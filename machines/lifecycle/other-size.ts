@@ -2,14 +2,19 @@ import { fitsSize, sizeOfCluster } from '../membership/size.ts';
 import { memberAt, memberName } from '../quorum.ts';
 import { advise, restartWith, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
-import { type Answering, cite, type LifecycleFacts, lostMemberOf } from './lifecycle-facts.ts';
+import {
+  cite,
+  type LifecycleFacts,
+  lostMemberOf,
+  type ReachableAnswer,
+} from './lifecycle-facts.ts';
 
 /**
  * S22: a node never guesses which cluster to join. A new node that is configured for a size that
  * this cluster never had is probably meant for another cluster, so an operator is asked. A former
  * member, or a node that the cluster lists, belongs to it regardless of its flags.
  */
-export function askForOtherSize(facts: LifecycleFacts, answer: Answering): Decision | null {
+export function askForOtherSize(facts: LifecycleFacts, answer: ReachableAnswer): Decision | null {
   const { identity, data, peers } = facts;
   const { clusterId, members } = answer;
   const size = sizeOfCluster(answer, peers);

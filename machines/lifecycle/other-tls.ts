@@ -3,8 +3,8 @@ import { advise, type Remedy, takeAction } from '../remedy.ts';
 import { enableTls, isSecure, replaceCertificates, schemeOf } from '../schemes.ts';
 import type { Decision } from './decision.ts';
 import {
+  bootstrapPeersWithOtherScheme,
   cite,
-  foundersOfOtherScheme,
   type LifecycleFacts,
   namesOf,
   presentNodes,
@@ -13,7 +13,7 @@ import {
 /** S7: nodes form no cluster while only some of them use TLS. Each node reports the reason. */
 export function askForOneScheme(facts: LifecycleFacts): Decision | null {
   const { requiredSize, peerUrl } = facts.identity;
-  const others = foundersOfOtherScheme(facts);
+  const others = bootstrapPeersWithOtherScheme(facts);
   const [first] = others;
   if (first === undefined || presentNodes(facts) >= requiredSize) return null;
   const names = namesOf(others);
@@ -61,19 +61,19 @@ export function askForUser(facts: LifecycleFacts): Decision | null {
 /** S2: asks for certificates if a cluster would answer a node with certificates from its CA. */
 export function askForTrust(facts: LifecycleFacts): Decision | null {
   const { peers, identity } = facts;
-  const barred = distrustedAmong(peers, facts);
-  if (barred.length === 0) return null;
-  const names = namesOf(barred);
+  const untrusted = distrustedAmong(peers, facts);
+  if (untrusted.length === 0) return null;
+  const names = namesOf(untrusted);
   const problem = isSecure(identity.peerUrl)
     ? 'the TLS handshake fails because a certificate is not trusted'
     : 'this node uses plain HTTP';
   const lacksTls =
-    !isSecure(identity.peerUrl) && barred.some(({ clientUrl }) => isSecure(clientUrl));
+    !isSecure(identity.peerUrl) && untrusted.some(({ clientUrl }) => isSecure(clientUrl));
   return {
     kind: 'ask',
     rule: 'S2',
-    reason: `${names} ${barred.length === 1 ? 'runs' : 'run'} etcd over HTTPS, but ${problem}`,
-    ...advise(lacksTls ? enableTls() : replaceCertificates(identity.name, barred)),
+    reason: `${names} ${untrusted.length === 1 ? 'runs' : 'run'} etcd over HTTPS, but ${problem}`,
+    ...advise(lacksTls ? enableTls() : replaceCertificates(identity.name, untrusted)),
     facts: cite(facts, { dataHolders: names }),
   };
 }
@@ -83,8 +83,8 @@ export function askForTrust(facts: LifecycleFacts): Decision | null {
  * fails; null otherwise. They are running, so starting or recovering them would not help.
  */
 export function certificateRemedy(awaited: readonly Peer[], facts: LifecycleFacts): Remedy | null {
-  const barred = distrustedAmong(awaited, facts);
-  return barred.length === 0 ? null : replaceCertificates(facts.identity.name, barred);
+  const untrusted = distrustedAmong(awaited, facts);
+  return untrusted.length === 0 ? null : replaceCertificates(facts.identity.name, untrusted);
 }
 
 function distrustedAmong(peers: readonly Peer[], { answer }: LifecycleFacts): readonly Peer[] {

@@ -14,14 +14,14 @@ export function hasReleasedPlan(
 ): boolean {
   const isParticipant =
     peer.nodeId !== coordinator && members.some(({ nodeId }) => nodeId === peer.nodeId);
-  const isOfOld = snapshot?.replaces !== undefined && peer.lineage === snapshot.replaces;
-  return isParticipant && isOfOld && peer.plan === null && runsWithQuorum(peer);
+  const hasOldLineage = snapshot?.replaces !== undefined && peer.lineage === snapshot.replaces;
+  return isParticipant && hasOldLineage && peer.plan === null && runsWithQuorum(peer);
 }
 
 /** S2: a node that sees a cluster with quorum must not create or restore a second one. */
 export function isOtherCluster(peer: Peer, { id, snapshot }: BootstrapPlan): boolean {
-  const isNews = peer.lineage !== null && peer.lineage !== id;
-  return snapshot?.replaces === undefined && isNews && runsWithQuorum(peer);
+  const hasOtherLineage = peer.lineage !== null && peer.lineage !== id;
+  return snapshot?.replaces === undefined && hasOtherLineage && runsWithQuorum(peer);
 }
 
 /**
@@ -47,6 +47,9 @@ export function coordinatorHasNewIdentity(peers: readonly Peer[], plan: Bootstra
  * S2: tells whether to believe a peer that says a plan is committed. If the plan discards data,
  * only its members are believed, because the data is theirs.
  */
-export function maySayCommitted({ nodeId }: Peer, { snapshot, members }: BootstrapPlan): boolean {
+export function isTrustedForCommit(
+  { nodeId }: Peer,
+  { snapshot, members }: BootstrapPlan,
+): boolean {
   return snapshot?.replaces === undefined || members.some((member) => member.nodeId === nodeId);
 }

@@ -9,8 +9,8 @@ import type {
   PlanProposal,
 } from '../facts.ts';
 import {
-  doubtsChosenSnapshot,
-  foundingPeers,
+  bootstrapPeers,
+  disputesChosenSnapshot,
   hadLeft,
   type LifecycleFacts,
 } from './lifecycle-facts.ts';
@@ -18,7 +18,7 @@ import {
   coordinatorHasNewIdentity,
   hasReleasedPlan,
   isOtherCluster,
-  maySayCommitted,
+  isTrustedForCommit,
 } from './plan-witnesses.ts';
 import { rebuiltElsewhere } from './succession.ts';
 
@@ -88,11 +88,11 @@ function planProblem(
   if (members.length !== requiredSize && !(mayBeginAlone && members.length === 1)) {
     return `it has ${members.length} members, but ${requiredSize} are required`;
   }
-  for (const trait of ['nodeId', 'name', 'peerUrl'] as const) {
-    const values = members.map((member) => member[trait]);
-    const twice = values.find((value, at) => values.indexOf(value) !== at);
-    if (twice !== undefined)
-      return `two of its members share ${twice}, which happens when a machine is cloned`;
+  for (const field of ['nodeId', 'name', 'peerUrl'] as const) {
+    const values = members.map((member) => member[field]);
+    const duplicate = values.find((value, at) => values.indexOf(value) !== at);
+    if (duplicate !== undefined)
+      return `two of its members share ${duplicate}, which happens when a machine is cloned`;
   }
   return null;
 }
@@ -109,11 +109,11 @@ function nextStep(facts: PlanFacts): PlanStep {
 function stepUnbound(facts: PlanFacts): PlanStep {
   const { identity, restore } = facts;
   const offered = proposalsNaming(facts).find((peer) => isOrdered(peer) || !isApproved(facts));
-  if (offered) return stepTowards(facts, offered);
-  const founders = foundersOf(facts);
-  const first = founders[0];
+  if (offered) return stepForProposal(facts, offered);
+  const candidates = candidatesOf(facts);
+  const first = candidates[0];
   const required = restore?.order?.kind === 'rebuild' ? 1 : identity.requiredSize;
-  if (founders.length < required || first === undefined) {
+  if (candidates.length < required || first === undefined) {
     return {
       kind: 'wait',
       reason: 'the other nodes follow a plan that does not include this node',
@@ -126,7 +126,7 @@ function stepUnbound(facts: PlanFacts): PlanStep {
       : { kind: 'wait', reason: `waiting for ${first.name} to propose a plan` };
   }
   if (restore !== null && restore.choice === null) return { kind: 'choose' };
-  const members = [ownMember(facts), ...founders.filter((one) => one.nodeId !== identity.nodeId)];
+  const members = [ownMember(facts), ...candidates.filter((one) => one.nodeId !== identity.nodeId)];
   const planned = members.slice(0, required);
   return {
     kind: 'acknowledge',
@@ -138,7 +138,7 @@ function stepUnbound(facts: PlanFacts): PlanStep {
 }
 
 /** Returns this node and the peers that could join its plan, smallest node id first. */
-function foundersOf(facts: PlanFacts): readonly PlannedMember[] {
+function candidatesOf(facts: PlanFacts): readonly PlannedMember[] {
   if (facts.restore?.order?.kind === 'rebuild') return [ownMember(facts)];
   const { peers } = facts;
   // A coordinator cancels its unrequested plan once it sees a plan that an operator requested.
@@ -146,7 +146,7 @@ function foundersOf(facts: PlanFacts): readonly PlannedMember[] {
     const proposer = peers.find((one) => one.plan?.id === plan?.id && one.plan?.proposal);
     return plan?.stage === 'acknowledged' && proposer?.liveness === 'alive' && !isOrdered(proposer);
   };
-  const free = companionsOf(facts).filter(
+  const free = eligiblePeers(facts).filter(
     (peer) => peer.plan === null || (isApproved(facts) && isReady(peer)),
   );
   return [ownMember(facts), ...free.map(plannedMember)].sort(byNodeId);
@@ -165,9 +165,9 @@ function isOrdered({ plan }: Peer): boolean {
 /**
  * Returns the peers that may share our plan: those without data or, in a rollback, our cluster's.
  */
-function companionsOf(facts: PlanFacts, replaces = replacedBy(facts)): readonly Peer[] {
+function eligiblePeers(facts: PlanFacts, replaces = replacedBy(facts)): readonly Peer[] {
   return replaces === undefined
-    ? foundingPeers(facts)
+    ? bootstrapPeers(facts)
     : facts.peers.filter((peer) => peer.lineage === replaces && takesPart(peer));
 }
 
@@ -190,7 +190,7 @@ function proposalsNaming({ peers, identity }: PlanFacts): readonly Peer[] {
     .sort(byPrecedence);
 }
 
-function stepTowards(facts: PlanFacts, coordinator: Peer): PlanStep {
+function stepForProposal(facts: PlanFacts, coordinator: Peer): PlanStep {
   const proposal = coordinator.plan?.proposal;
   if ((proposal?.snapshot !== undefined) !== (facts.restore !== null)) {
     return {
@@ -226,7 +226,7 @@ function resolveProposal(
   if (replaces !== undefined && replaces !== facts.identity.lineage) return null;
   // A coordinator must be part of its own plan.
   if (!nodeIds.includes(coordinator)) return null;
-  const seen = [ownMember(facts), ...companionsOf(facts, replaces).map(plannedMember)];
+  const seen = [ownMember(facts), ...eligiblePeers(facts, replaces).map(plannedMember)];
   const members = nodeIds.map((nodeId) => seen.find((node) => node.nodeId === nodeId));
   if (members.length !== facts.identity.requiredSize) return null;
   if (!members.every((member) => member !== undefined)) return null;
@@ -237,9 +237,9 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
   if (plan.snapshot?.replaces !== undefined && !facts.restore?.order) {
     return { kind: 'release', reason: 'the request to replace the lineage is no longer active' };
   }
-  const heir = facts.restore?.order?.kind === 'rebuild' ? rebuiltElsewhere(facts) : undefined;
-  if (heir !== undefined) {
-    return { kind: 'release', reason: `the cluster was already recovered from ${heir.name}` };
+  const successor = facts.restore?.order?.kind === 'rebuild' ? rebuiltElsewhere(facts) : undefined;
+  if (successor !== undefined) {
+    return { kind: 'release', reason: `the cluster was already recovered from ${successor.name}` };
   }
   const holder = facts.peers.find(
     (peer) => forbidsPlan(peer, plan) && !hadLeft(peer, facts.origin),
@@ -247,9 +247,9 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
   if (holder) {
     return { kind: 'release', reason: `${holder.name} reports its data as "${holder.data}"` };
   }
-  const doubter = facts.peers.find((peer) => doubtsChosenSnapshot(peer, plan, facts));
-  if (doubter) {
-    return { kind: 'release', reason: `${doubter.name} sees different snapshots` };
+  const peerInDoubt = facts.peers.find((peer) => disputesChosenSnapshot(peer, plan, facts));
+  if (peerInDoubt) {
+    return { kind: 'release', reason: `${peerInDoubt.name} sees different snapshots` };
   }
   const others = plan.members.filter(({ nodeId }) => nodeId !== facts.identity.nodeId);
   for (const other of others) {
@@ -268,11 +268,11 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
   if (rival) {
     return { kind: 'wait', reason: `waiting for ${rival.name} to cancel its own plan` };
   }
-  const silent = others.find(
+  const unacknowledged = others.find(
     ({ nodeId }) => facts.peers.find((peer) => peer.nodeId === nodeId)?.plan?.id !== plan.id,
   );
-  return silent
-    ? { kind: 'wait', reason: `${silent.name} has not acknowledged plan ${plan.id} yet` }
+  return unacknowledged
+    ? { kind: 'wait', reason: `${unacknowledged.name} has not acknowledged plan ${plan.id} yet` }
     : { kind: 'commit', plan };
 }
 
@@ -298,8 +298,8 @@ function otherCoordinators(plan: BootstrapPlan, peers: readonly Peer[]): readonl
  * operator's rebuild shows. That coordinator has nothing left to cancel.
  */
 function isStranded({ plan: vote }: Peer, { snapshot }: BootstrapPlan): boolean {
-  const isOfSeveral = (vote?.proposal?.nodeIds.length ?? 0) > 1;
-  return snapshot?.isRebuild === true && vote?.stage === 'launched' && isOfSeveral;
+  const isMultiNode = (vote?.proposal?.nodeIds.length ?? 0) > 1;
+  return snapshot?.isRebuild === true && vote?.stage === 'launched' && isMultiNode;
 }
 
 function byPrecedence(a: Peer, b: Peer): number {
@@ -307,20 +307,20 @@ function byPrecedence(a: Peer, b: Peer): number {
 }
 
 function comesBefore(rival: Peer, { coordinator, snapshot }: BootstrapPlan): boolean {
-  const isOwnOrdered = snapshot?.isOrdered === true;
-  return isOrdered(rival) === isOwnOrdered ? rival.nodeId < coordinator : !isOwnOrdered;
+  const isOwnRequested = snapshot?.isOrdered === true;
+  return isOrdered(rival) === isOwnRequested ? rival.nodeId < coordinator : !isOwnRequested;
 }
 
 function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
-  const calledOff = {
+  const cancelled = {
     kind: 'release',
     reason: 'the plan was cancelled because its coordinator is gone',
   } as const;
   // S2: a node that has released a rollback plan keeps serving, and ignores a late commit.
-  if (facts.isCalledOff && plan.snapshot?.replaces !== undefined) return calledOff;
+  if (facts.isCalledOff && plan.snapshot?.replaces !== undefined) return cancelled;
   const committed = facts.peers.some(
     (peer) =>
-      maySayCommitted(peer, plan) &&
+      isTrustedForCommit(peer, plan) &&
       (peer.lineage === plan.id ||
         (peer.plan?.id === plan.id && peer.plan.stage !== 'acknowledged')),
   );
@@ -332,7 +332,7 @@ function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
     };
   }
   if (committed) return { kind: 'launch', plan };
-  if (facts.isCalledOff) return calledOff;
+  if (facts.isCalledOff) return cancelled;
   const coordinator = facts.peers.find(
     ({ nodeId, liveness }) => nodeId === plan.coordinator && liveness === 'alive',
   );

@@ -8,16 +8,16 @@ import { lineageOfNode, wasDiscardedFor } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
 import {
-  type Answering,
   cite,
   type LifecycleFacts,
   lostMemberOf,
   namesOf,
+  type ReachableAnswer,
 } from './lifecycle-facts.ts';
 import { certificateRemedy } from './other-tls.ts';
 
 /** S15: handles a reachable cluster that was restored from ours, or rebuilt from another node. */
-export function rejoinRebuilt(facts: LifecycleFacts, answer: Answering): Decision {
+export function rejoinRebuilt(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { data, identity } = facts;
   if (data.kind !== 'none' && !hasReplacedOurCluster(facts, answer))
     return askWhichOfTwo(facts, answer);
@@ -38,7 +38,10 @@ export function rejoinRebuilt(facts: LifecycleFacts, answer: Answering): Decisio
  * the rival, whether or not they have quorum now. Joining the rival would make a choice that
  * belongs to an operator.
  */
-export function waitForOwnPeers(facts: LifecycleFacts, { clusterId }: Answering): Decision | null {
+export function waitForOwnPeers(
+  facts: LifecycleFacts,
+  { clusterId }: ReachableAnswer,
+): Decision | null {
   const { data, identity, peers } = facts;
   const own = lostMemberOf(data)?.clusterId ?? identity.clusterId;
   if (own === null || own === clusterId) return null;
@@ -59,7 +62,10 @@ export function waitForOwnPeers(facts: LifecycleFacts, { clusterId }: Answering)
 }
 
 /** S2: only this node left the cluster. The cluster keeps serving, and this node rejoins it. */
-export function rejoinAfterFailedRollback(facts: LifecycleFacts, answer: Answering): Decision {
+export function rejoinAfterFailedRollback(
+  facts: LifecycleFacts,
+  answer: ReachableAnswer,
+): Decision {
   const decision = decideAdmission(facts, answer);
   if (decision.kind !== 'act') return decision;
   return {
@@ -79,14 +85,14 @@ export function rejoinAfterFailedRollback(facts: LifecycleFacts, answer: Answeri
  */
 export function hasReplacedOurCluster(
   { identity, data }: Pick<LifecycleFacts, 'identity' | 'data'>,
-  { clusterId, members, record }: ReplacementCluster | Answering,
+  { clusterId, members, record }: ReplacementCluster | ReachableAnswer,
 ): boolean {
   const wasMember = data.kind === 'readable' && data.ranLast?.clusterId === clusterId;
   const absentees = sourcesThatMissedWrites({ identity, data }, { members, record });
   if (!wasMember && absentees.length > 0) return false;
-  const isGivenUp = wasDiscardedFor(record, lineageOfNode(identity));
-  const isSeated = memberAt(members, identity.peerUrl) !== undefined;
-  return isGivenUp || wasMember || isSeated || hasOurMachines(data, members);
+  const isDiscarded = wasDiscardedFor(record, lineageOfNode(identity));
+  const isListed = memberAt(members, identity.peerUrl) !== undefined;
+  return isDiscarded || wasMember || isListed || hasOurMachines(data, members);
 }
 
 /**
@@ -97,12 +103,13 @@ export function successorIn(
   { identity, data }: Pick<LifecycleFacts, 'identity' | 'data'>,
   answer: ClusterAnswer,
 ): Successor | null {
-  const heir = answer.kind === 'silent' ? answer.heir : answer;
-  if (heir === undefined || !('record' in heir) || heir.record === null) return null;
-  const { clusterId, record } = heir;
-  const isGivenUp =
-    wasDiscardedFor(record, lineageOfNode(identity)) && isRebuiltFrom(identity, heir);
-  if (!isGivenUp || !hasReplacedOurCluster({ identity, data }, heir)) return null;
+  const replacement = answer.kind === 'silent' ? answer.heir : answer;
+  if (replacement === undefined || !('record' in replacement) || replacement.record === null)
+    return null;
+  const { clusterId, record } = replacement;
+  const isDiscarded =
+    wasDiscardedFor(record, lineageOfNode(identity)) && isRebuiltFrom(identity, replacement);
+  if (!isDiscarded || !hasReplacedOurCluster({ identity, data }, replacement)) return null;
   return { clusterId, lineage: record.lineage };
 }
 
@@ -154,7 +161,7 @@ function hasOurMachines(data: OwnData, members: readonly Member[]): boolean {
 }
 
 /** Two clusters of the same origin must not both accept writes, and only an operator can choose. */
-function askWhichOfTwo(facts: LifecycleFacts, answer: Answering): Decision {
+function askWhichOfTwo(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { clusterId, members } = answer;
   const names = members.map(memberName).join(', ');
   const absentees = sourcesThatMissedWrites(facts, answer);

@@ -1,4 +1,4 @@
-import type { KnownVoter, LogReach, OwnData } from '../disk-facts.ts';
+import type { KnownVoter, LogHighWaterMark, OwnData } from '../disk-facts.ts';
 import type { ClusterId, Identity, MemberId } from '../facts.ts';
 import { isListedAt } from '../quorum.ts';
 
@@ -9,7 +9,7 @@ export interface NodeRecords {
   readonly identity: Identity | null;
   readonly data: OwnData;
   /** The member that each machine marker of this node remembers. */
-  readonly marked: readonly LogReach[];
+  readonly marked: readonly LogHighWaterMark[];
 }
 
 export interface KnownMember {

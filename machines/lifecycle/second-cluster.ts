@@ -16,8 +16,8 @@ export interface ManuallyRestoredNode {
 export function manualRestorePlan(identity: Identity | null): BootstrapPlan | null {
   const { stage, plan } = identity?.plan ?? {};
   const { isByHand, replaces, isRebuild } = plan?.snapshot ?? {};
-  const isOwnWord = isByHand === true || replaces !== undefined;
-  return stage === 'launched' && isOwnWord && !isRebuild ? (plan ?? null) : null;
+  const isOperatorChoice = isByHand === true || replaces !== undefined;
+  return stage === 'launched' && isOperatorChoice && !isRebuild ? (plan ?? null) : null;
 }
 
 /** S2: tells whether a restored node would start a second cluster alongside a peer's cluster. */
@@ -27,7 +27,7 @@ export function isRivalOf(
 ): boolean {
   // A peer in the cluster that started from this same data has simply joined it.
   if (peer.clusterId !== null && peer.clusterId === clusterId) return false;
-  return servesReplaced(peer, plan) || isTwin(peer, identity, plan);
+  return servesReplaced(peer, plan) || isRestoredFromSameSnapshot(peer, identity, plan);
 }
 
 /** Tells whether a peer serves the lineage that the restored cluster is meant to replace. */
@@ -44,14 +44,18 @@ export function servesReplaced(peer: Peer, { members, snapshot }: BootstrapPlan)
  * Tells whether a peer may have been restored from the same snapshot as this node, each as the only
  * member of its own cluster.
  */
-function isTwin(peer: Peer, own: Identity, { id, members, snapshot }: BootstrapPlan): boolean {
+function isRestoredFromSameSnapshot(
+  peer: Peer,
+  own: Identity,
+  { id, members, snapshot }: BootstrapPlan,
+): boolean {
   if (own.requiredSize === 1 || members.length > 1 || peer.liveness !== 'alive') return false;
   const { stage, proposal, id: planned } = peer.plan ?? {};
-  const isAboutTo =
+  const isAboutToStart =
     stage === 'launched' && planned !== id && proposal?.snapshot?.sha256 === snapshot?.sha256;
   // A plain file has no lineage, so any serving peer may have been restored from it.
   const { parentLineage: parent } = own;
   const mayBeSame =
     parent === undefined ? snapshot?.isByHand === true : peer.parentLineage === parent;
-  return isAboutTo || (mayBeSame && runsWithQuorum(peer));
+  return isAboutToStart || (mayBeSame && runsWithQuorum(peer));
 }

@@ -1,7 +1,7 @@
 import type { KnownVoter } from '../disk-facts.ts';
 import type { Member, Peer, PeerLog } from '../facts.ts';
-import { markOf, marksHaveSameMember } from '../member-marks.ts';
-import { isLiving } from '../membership/signs-of-life.ts';
+import { hashesHaveSameMember, memberHash } from '../member-marks.ts';
+import { isAliveOrSuspect } from '../membership/signs-of-life.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
@@ -25,7 +25,7 @@ export interface SecondDisk {
 }
 
 /** Returns the marks of these members, this node's first. Empty if this node is not among them. */
-export function memberMarksOf(
+export function memberHashesOf(
   { data, identity }: Pick<LifecycleFacts, 'data' | 'identity'>,
   members: readonly Pick<KnownVoter, 'id' | 'peerUrls'>[] = listedIn(data),
 ): readonly string[] {
@@ -35,7 +35,7 @@ export function memberMarksOf(
   const { movedFrom } = identity;
   const listed = movedFrom === undefined ? own : { ...own, peerUrls: [movedFrom] };
   return [listed, ...members.filter((member) => member !== own)].flatMap(({ id, peerUrls }) =>
-    peerUrls.slice(0, 1).map((url) => markOf(id, url)),
+    peerUrls.slice(0, 1).map((url) => memberHash(id, url)),
   );
 }
 
@@ -51,7 +51,7 @@ export function diskOf(
   const { peerUrl, movedFrom } = identity;
   const owner = data.kind === 'readable' ? data.member : null;
   const clusterId = owner?.clusterId ?? identity.clusterId;
-  const memberMarks = memberMarksOf({ data, identity }, members);
+  const memberMarks = memberHashesOf({ data, identity }, members);
   return { clusterId, peerUrl, memberMarks, log, movedFrom };
 }
 
@@ -63,14 +63,14 @@ export function diskOf(
 export function secondDisk(own: Disk, peers: readonly Peer[]): SecondDisk | null {
   const clusterPeers = peers.filter(
     (peer) =>
-      isLiving(peer) &&
+      isAliveOrSuspect(peer) &&
       peer.clusterId !== null &&
       peer.clusterId === own.clusterId &&
       !peer.mayBeCopy,
   );
-  const newer = clusterPeers.find((peer) => isLeftBehind(own, peer));
+  const newer = clusterPeers.find((peer) => isStaleCopy(own, peer));
   if (newer !== undefined) return { peer: newer, isNewer: true };
-  const older = clusterPeers.find((peer) => isLeftBehind(peer, own));
+  const older = clusterPeers.find((peer) => isStaleCopy(peer, own));
   return older === undefined ? null : { peer: older, isNewer: false };
 }
 
@@ -78,11 +78,11 @@ export function secondDisk(own: Disk, peers: readonly Peer[]): SecondDisk | null
  * Tells whether the newer disk shows that the older disk's member now runs elsewhere. A member that
  * has only changed address is listed at the address in its own data, or at its current one.
  */
-function isLeftBehind(older: Disk, newer: Disk): boolean {
+function isStaleCopy(older: Disk, newer: Disk): boolean {
   const [own] = older.memberMarks ?? [];
   if (own === undefined || !isNewer(newer, older)) return false;
-  const listed = (newer.memberMarks ?? []).filter((mark) => marksHaveSameMember(mark, own));
-  const here = own.slice(0, 4) + markOf('', older.peerUrl).slice(4);
+  const listed = (newer.memberMarks ?? []).filter((hash) => hashesHaveSameMember(hash, own));
+  const here = own.slice(0, 4) + memberHash('', older.peerUrl).slice(4);
   return listed.length > 0 && !listed.includes(own) && !listed.includes(here);
 }
 
@@ -118,9 +118,11 @@ export function decideWithSecondDisk(facts: LifecycleFacts): Decision | null {
       ),
     };
   }
-  const [mark = ''] = peer.memberMarks ?? [];
-  const home = listedIn(data).find(({ id }) => marksHaveSameMember(markOf(id, ''), mark));
-  const address = home?.peerUrls[0] ?? 'another address';
+  const [hash = ''] = peer.memberMarks ?? [];
+  const movedMember = listedIn(data).find(({ id }) =>
+    hashesHaveSameMember(memberHash(id, ''), hash),
+  );
+  const address = movedMember?.peerUrls[0] ?? 'another address';
   return {
     ...common,
     reason:

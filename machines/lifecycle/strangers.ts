@@ -1,10 +1,10 @@
 import type { ClusterAnswer, ClusterId, Identity, Peer } from '../facts.ts';
-import { type Descent, descentOf, haveCommonOrigin, mayContend } from './ancestry.ts';
+import { type Ancestry, descentOf, haveCommonOrigin, mayContend } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { LifecycleFacts } from './lifecycle-facts.ts';
 
 /** A node's cluster and that cluster's ancestry. Null means none, or unknown. */
-export interface Belonging extends Descent {
+export interface ClusterAffiliation extends Ancestry {
   readonly clusterId: ClusterId | null;
 }
 
@@ -13,20 +13,20 @@ export interface Belonging extends Descent {
  * descends from the other. Clusters that share a gossip network must not affect each other. A peer
  * that may be one of ours is not a stranger (S1).
  */
-export function isStranger(peer: Peer, own: Belonging): boolean {
+export function isStranger(peer: Peer, own: ClusterAffiliation): boolean {
   if (own.clusterId === null || peer.clusterId === null || peer.plan !== null) return false;
   if (peer.clusterId === own.clusterId || peer.lineage === null) return false;
   return peer.lineage !== own.lineage && !mayContend(peer, own);
 }
 
 /** Returns the cluster that a node remembers or, if it remembers none, the one that answers it. */
-export function belongingOf({
+export function affiliationOf({
   identity,
   answer,
 }: {
   readonly identity: Identity;
   readonly answer: ClusterAnswer;
-}): Belonging {
+}): ClusterAffiliation {
   if (identity.clusterId !== null || answer.kind !== 'answers') {
     return { clusterId: identity.clusterId, ...descentOf(identity) };
   }
@@ -55,8 +55,8 @@ export function applicableAnswer({
   );
   const isOursAlive = clusterPeers.some(({ status }) => status === 'running');
   if (answer.kind === 'silent' && answer.heir !== undefined && isOursAlive) {
-    const { heir: _, ...silence } = answer;
-    return silence;
+    const { heir: _, ...noAnswer } = answer;
+    return noAnswer;
   }
   if (answer.kind !== 'answers' || identity.clusterId === null) return answer;
   if (answer.clusterId === identity.clusterId) return answer;

@@ -1,6 +1,6 @@
 import type { Identity, Peer } from '../facts.ts';
 import { runsWithQuorum } from '../quorum.ts';
-import { type Descent, descendsFrom, descentOf, mayContend } from './ancestry.ts';
+import { type Ancestry, descendsFrom, descentOf, mayContend } from './ancestry.ts';
 
 /** The facts about a node's own cluster when it meets another one of the same origin. */
 export interface Succession {
@@ -30,7 +30,7 @@ export function rivalsOf({ identity, peers }: Succession): readonly Peer[] {
 }
 
 /** A plan is cleared only once its cluster has served. */
-function isReplacementWithoutQuorum(peer: Peer, own: Descent): boolean {
+function isReplacementWithoutQuorum(peer: Peer, own: Ancestry): boolean {
   const { data, plan, isHeir } = peer;
   return data === 'readable' && plan === null && isHeir === true && descendsFrom(peer, own);
 }

@@ -1,4 +1,4 @@
-import { unmarked } from '../rolling-restart/next-settings.ts';
+import { noSettingsHash } from '../rolling-restart/next-settings.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 
 interface Private {
@@ -38,7 +38,7 @@ export const memberContext = defineContext({
     lastExit: null,
     crashes: undefined,
     outdatedFlags: null,
-    startedWith: unmarked,
+    startedWith: noSettingsHash,
     refusedSettings: null,
     settingsBlocker: null,
     fallback: null,

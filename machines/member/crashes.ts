@@ -14,7 +14,7 @@ export const crashWindowMs = 600_000;
 /** The number of crashes within the window that counts as a crash loop. */
 export const crashLoopCount = 3;
 /** This is well above the longest back-off, which would otherwise end its own streak. */
-const calmMs = 90_000;
+const streakResetMs = 90_000;
 
 /** Every other kind of exit has its own diagnosis and its own retry policy. */
 export function isCrash(kind: EtcdExitKind | undefined): boolean {
@@ -26,7 +26,7 @@ export function withCrash(
   { atMs, reason }: { readonly atMs: number; readonly reason: EtcdExitReason },
 ): Crashes {
   const recent = recentCrashes(before, atMs);
-  const isStreak = recent.some((earlierMs) => atMs - earlierMs < calmMs);
+  const isStreak = recent.some((earlierMs) => atMs - earlierMs < streakResetMs);
   return {
     total: (before?.total ?? 0) + 1,
     streak: isStreak ? (before?.streak ?? 0) + 1 : 1,

@@ -1,6 +1,6 @@
 import type { KnownVoter } from '../disk-facts.ts';
 import type { ClusterRecord, EtcdLaunch, MemberId, PinnedSnapshot } from '../facts.ts';
-import type { Seeker } from '../lifecycle/choose-cluster.ts';
+import type { ClusterQuery } from '../lifecycle/choose-cluster.ts';
 import type { ClusterEndpoints } from '../membership/effects.ts';
 import { effect, observer } from '../runtime/declare.ts';
 
@@ -69,11 +69,11 @@ export const memberActors = {
   /** `pid` is 0 if etcd is not running. */
   watchEtcd: observer<{ readonly pid: number }>('Waits for the etcd process to exit.'),
   observeMembers: observer('Asks every member in the member list for its status.'),
-  surveySuccessor: observer<Seeker>(
+  surveySuccessor: observer<ClusterQuery>(
     'Periodically asks other nodes whether the cluster was rebuilt without this node.',
   ),
   /** Also asks this cluster's own members, at `clientUrls` (S15). */
-  surveyRivals: observer<{ readonly seeker: Seeker; readonly clientUrls: readonly string[] }>(
+  surveyRivals: observer<{ readonly seeker: ClusterQuery; readonly clientUrls: readonly string[] }>(
     'Asks a second cluster of the same origin whether it has replaced this one.',
   ),
 };

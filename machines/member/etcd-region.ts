@@ -1,7 +1,13 @@
-import { takenBackRequest } from '../node/identities.ts';
+import { undoLaunchRequest } from '../node/identities.ts';
 import { restartStopRequest } from '../rolling-restart/effect-inputs.ts';
 import { because } from '../runtime/effect-input.ts';
-import { faultOf, onObserverBroken, withError, withField, withOutput } from '../runtime/params.ts';
+import {
+  onObserverError,
+  toErrorInfo,
+  withError,
+  withField,
+  withOutput,
+} from '../runtime/params.ts';
 import { kindOfExit } from './exits.ts';
 import { unresponsiveStopRequest } from './health.ts';
 import { launchRequest } from './launch.ts';
@@ -16,9 +22,9 @@ const decideAgain = {
   meta: { rule: 'S1' },
 } as const;
 
-const neverServed = 'etcd did not serve within five minutes of its start.';
+const neverServedMessage = 'etcd did not serve within five minutes of its start.';
 
-const otherData = 'this member’s data differs from that of most other members';
+const dataDiffersMessage = 'this member’s data differs from that of most other members';
 
 export const etcdRegion = memberSetup.createStateConfig({
   description: 'Starts the etcd process, watches it, and restarts it with back-off.',
@@ -54,7 +60,7 @@ export const etcdRegion = memberSetup.createStateConfig({
             reenter: true,
             actions: {
               type: 'refuseSettings',
-              params: ({ event }) => faultOf(event.error).message,
+              params: ({ event }) => toErrorInfo(event.error).message,
             },
             meta: { rule: 'S27' },
           },
@@ -74,14 +80,14 @@ export const etcdRegion = memberSetup.createStateConfig({
           id: 'watchEtcd',
           src: 'watchEtcd',
           input: ({ context }) => ({ pid: context.pid ?? 0 }),
-          onError: onObserverBroken,
+          onError: onObserverError,
         },
-        { id: 'observeEtcd', src: 'observeEtcd', input: null, onError: onObserverBroken },
+        { id: 'observeEtcd', src: 'observeEtcd', input: null, onError: onObserverError },
         {
           id: 'observeMembers',
           src: 'observeMembers',
           input: null,
-          onError: onObserverBroken,
+          onError: onObserverError,
         },
       ],
       states: {
@@ -93,7 +99,7 @@ export const etcdRegion = memberSetup.createStateConfig({
             trialDeadline: {
               guard: 'changedEtcdNeverServes',
               target: '#member.active.etcd.rousing',
-              actions: { type: 'refuseSettings', params: neverServed },
+              actions: { type: 'refuseSettings', params: neverServedMessage },
               meta: { rule: 'S27' },
             },
           },
@@ -123,7 +129,7 @@ export const etcdRegion = memberSetup.createStateConfig({
           target: 'obstructed',
           actions: {
             type: 'recordLaunchError',
-            params: ({ context }) => faultOf(context.probe?.status),
+            params: ({ context }) => toErrorInfo(context.probe?.status),
           },
           meta: { rule: 'S22' },
         },
@@ -190,12 +196,12 @@ export const etcdRegion = memberSetup.createStateConfig({
       invoke: {
         id: 'endDifferingEtcd',
         src: 'stopEtcd',
-        input: { graceMs: 1_000, ...because('S12', otherData) },
+        input: { graceMs: 1_000, ...because('S12', dataDiffersMessage) },
         onDone: {
           target: '#member.inactive',
           actions: [
             'forgetEtcd',
-            { type: 'send data.damaged', params: otherData },
+            { type: 'send data.damaged', params: dataDiffersMessage },
             'send member.ended',
           ],
           meta: { rule: 'S12' },
@@ -216,7 +222,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       invoke: {
         id: 'takeLaunchBack',
         src: 'writeIdentity',
-        input: ({ context }) => takenBackRequest(context),
+        input: ({ context }) => undoLaunchRequest(context),
         onDone: {
           target: 'obstructed',
           actions: [withOutput('send identity.written'), 'send data.cleared'],

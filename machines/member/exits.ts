@@ -7,7 +7,7 @@ import { forgetEtcd } from './observations.ts';
 import { firstLaunchNeverServed, nodesWithQuorum } from './status.ts';
 
 /** After this many consecutive failed starts, a transient error counts as permanent. */
-const passingFailures = 8;
+const maxTransientFailures = 8;
 
 /**
  * A read error counts as damaged data only if it persists and the other members have quorum,
@@ -18,7 +18,7 @@ export function kindOfExit(
   { kind, mayPass }: EtcdExitReason,
 ): EtcdExitReason['kind'] {
   const isReplaceable =
-    context.failedStarts >= passingFailures && nodesWithQuorum(context).length > 0;
+    context.failedStarts >= maxTransientFailures && nodesWithQuorum(context).length > 0;
   return mayPass && !isReplaceable ? 'crashed' : kind;
 }
 
@@ -30,7 +30,7 @@ export function exitIs(
 }
 
 /** Exits whose cause lasts until an operator fixes it or it passes. They are retried slowly. */
-const obstructedExits: readonly EtcdExitKind[] = [
+const blockingExits: readonly EtcdExitKind[] = [
   'port-taken',
   'disk-full',
   'bad-flags',
@@ -39,7 +39,7 @@ const obstructedExits: readonly EtcdExitKind[] = [
 ];
 
 export function exitIsObstructed(_: MemberContext, kind: EtcdExitKind): boolean {
-  return obstructedExits.includes(kind);
+  return blockingExits.includes(kind);
 }
 
 /** Exits that happen before etcd opens its data directory. */

@@ -1,8 +1,12 @@
 import type { EtcdExitKind } from '../exit-facts.ts';
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import { type Messages, message } from '../messages.ts';
 import { nextSettings } from '../rolling-restart/next-settings.ts';
-import { refusesSettings, requestedMark, versionChanges } from '../rolling-restart/progress.ts';
+import {
+  refusesSettings,
+  requestedSettingsHash,
+  versionChanges,
+} from '../rolling-restart/progress.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import { nodesWithQuorum } from './status.ts';
 
@@ -10,7 +14,7 @@ import { nodesWithQuorum } from './status.ts';
 function runsRequested(context: MemberContext): boolean {
   const { identity, startedWith } = context;
   if (identity.wantedSettings === undefined) return false;
-  return startedWith === requestedMark(context) && !refusesSettings(context);
+  return startedWith === requestedSettingsHash(context) && !refusesSettings(context);
 }
 
 /** A plain restart changes neither the binary nor a flag, so there is nothing to blame. */
@@ -40,7 +44,7 @@ export function exitRefusesSettings(context: MemberContext, kind: EtcdExitKind):
 }
 
 /** e2d refused the launch, or could not start the binary. Other codes are not about settings. */
-export function launchRefusesSettings(context: MemberContext, { code }: Fault): boolean {
+export function launchRefusesSettings(context: MemberContext, { code }: ErrorInfo): boolean {
   const isRefusal = code.startsWith('E2D_') && code !== 'E2D_DATA_CHANGED';
   return isRefusal && context.data.kind === 'readable' && runsRequested(context);
 }

@@ -71,8 +71,8 @@ export function allowLearnerRestart(): MemberUpdate {
  * more time, because it may have a lot of data to read.
  */
 export function hangTimeoutMs({ settings, hasServed }: MemberContext): number {
-  const patienceMs = Math.min(settings.policy.healthCheckTimeoutMs, 60_000);
-  return patienceMs * (hasServed ? 1 : 5) * (0.75 + settings.jitter / 2);
+  const baseTimeoutMs = Math.min(settings.policy.healthCheckTimeoutMs, 60_000);
+  return baseTimeoutMs * (hasServed ? 1 : 5) * (0.75 + settings.jitter / 2);
 }
 
 export function hungRequest(context: MemberContext): EffectInput<'endHungEtcd'> {

@@ -1,10 +1,10 @@
-import type { EtcdLaunch, Fault } from '../facts.ts';
+import type { ErrorInfo, EtcdLaunch } from '../facts.ts';
 import { otherEndpoints } from '../membership/change-inputs.ts';
 import { message } from '../messages.ts';
 import type { Prepared } from '../node/prepared.ts';
-import { unmarked } from '../rolling-restart/next-settings.ts';
+import { noSettingsHash } from '../rolling-restart/next-settings.ts';
 import { settingsOfLaunch } from '../rolling-restart/progress.ts';
-import { because, type EffectInput, ofDecision } from '../runtime/effect-input.ts';
+import { because, type EffectInput, reasonFromDecision } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import { recordFallbackFailure } from './fallback.ts';
 import { forgetEtcd } from './observations.ts';
@@ -20,12 +20,12 @@ export function launchRequest(context: MemberContext): EffectInput<'launchEtcd'>
   const { isRestored, ...plain } = { ...(launch ?? noLaunch), ...settingsOfLaunch(context) };
   // When two members differ, it is unknown which one is damaged. This member may be the third,
   // which settles that.
-  const isUncompared = failedStarts === 0 ? isRestored : lastExit?.kind === 'disputed-data';
+  const skipsDataCheck = failedStarts === 0 ? isRestored : lastExit?.kind === 'disputed-data';
   return {
-    launch: isUncompared ? { ...plain, isRestored: true } : plain,
+    launch: skipsDataCheck ? { ...plain, isRestored: true } : plain,
     name: identity.name,
     premise: data.kind === 'readable' ? 'data' : 'no-data',
-    ...joinedMeanwhile(context),
+    ...joinDuringVersionChange(context),
     ...launchReason(context),
   };
 }
@@ -39,11 +39,11 @@ function launchReason(context: MemberContext): ReturnType<typeof because> {
   // A planned restart makes no new decision, so the last decision does not explain it.
   return restart.turn?.isUsed && data.kind === 'readable'
     ? because('S14', 'etcd was stopped for a planned restart, and starts again with its data')
-    : ofDecision(context);
+    : reasonFromDecision(context);
 }
 
 /** Returns how to reach the cluster if this member joins during an upgrade or a downgrade. */
-function joinedMeanwhile(context: MemberContext): Pick<EffectInput<'launchEtcd'>, 'joins'> {
+function joinDuringVersionChange(context: MemberContext): Pick<EffectInput<'launchEtcd'>, 'joins'> {
   const { data, identity, launch } = context;
   const joins = data.kind !== 'readable' && launch?.clusterState === 'existing';
   if (!joins || identity.wantedSettings?.version === undefined) return {};
@@ -52,7 +52,7 @@ function joinedMeanwhile(context: MemberContext): Pick<EffectInput<'launchEtcd'>
 
 /** Records what is known about an etcd that was already running when e2d started. */
 export function recordAdoptedSettings(_: MemberContext, prepared: Prepared): MemberUpdate {
-  const { outdatedFlags = null, startedWith = unmarked, fallback = null } = prepared;
+  const { outdatedFlags = null, startedWith = noSettingsHash, fallback = null } = prepared;
   return { outdatedFlags, startedWith, fallback, refusedSettings: fallback?.mark ?? null };
 }
 
@@ -62,12 +62,12 @@ export function etcdIsAdopted({ adoptedPid }: MemberContext): boolean {
 
 /** Forgets the previous etcd process, so that a failed start cannot lead to adopting it (S16). */
 export function beginLaunch(context: MemberContext): MemberUpdate {
-  const startedWith = settingsOfLaunch(context).settings?.mark ?? unmarked;
+  const startedWith = settingsOfLaunch(context).settings?.mark ?? noSettingsHash;
   const unknown = { outdatedFlags: null, hasServed: false, hangExcuse: null };
   return { ...forgetEtcd(), ...unknown, startedWith };
 }
 
-export function recordLaunchError(context: MemberContext, fault: Fault): MemberUpdate {
+export function recordLaunchError(context: MemberContext, fault: ErrorInfo): MemberUpdate {
   const isDataNewer = fault.code === 'E2D_ETCD_VERSION';
   return {
     send: [message('error.reported', fault)],

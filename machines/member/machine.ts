@@ -2,11 +2,11 @@ import { type Chart, supervised } from '../runtime/chart-setup.ts';
 import { withData, withField } from '../runtime/params.ts';
 import { memberContext } from './context.ts';
 import { etcdRegion } from './etcd-region.ts';
-import { pulseRegion } from './pulse-region.ts';
+import { hangDetectionRegion } from './pulse-region.ts';
 import { quorumRegion } from './quorum-region.ts';
 import { memberSetup } from './setup.ts';
-import { standingRegion } from './standing-region.ts';
-import { successionRegion } from './succession-region.ts';
+import { memberRoleRegion } from './standing-region.ts';
+import { splitBrainRegion } from './succession-region.ts';
 
 /**
  * These regions form one chart because they share evidence, and each must be able to stop all of
@@ -29,9 +29,9 @@ const active = memberSetup.createStateConfig({
   states: {
     etcd: etcdRegion,
     quorum: quorumRegion,
-    standing: standingRegion,
-    pulse: pulseRegion,
-    succession: successionRegion,
+    standing: memberRoleRegion,
+    pulse: hangDetectionRegion,
+    succession: splitBrainRegion,
   },
 });
 

@@ -1,6 +1,6 @@
 import type { NodeContext } from '../context.ts';
 import type { Member, MembersObservation } from '../facts.ts';
-import { isForsaken } from '../lifecycle/going-back.ts';
+import { isRollbackOrphaned } from '../lifecycle/going-back.ts';
 import type { ChangeOutcome } from '../membership/effects.ts';
 import { updateSuspicions } from '../membership/suspicions.ts';
 import { message } from '../messages.ts';
@@ -8,12 +8,12 @@ import type { OwnProbe } from '../probe-facts.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import {
   etcdServes,
-  foreignCluster,
+  foreignClusterCode,
   isAdmittedLearner,
+  observedPause,
   ownLag,
   ownLogLag,
   ownStatus,
-  pauseSeen,
 } from './status.ts';
 
 /** The initial values of all observations of etcd and of the other members. */
@@ -51,7 +51,7 @@ function withoutForeignAnswers(
   const { status } = probe;
   if (!('memberId' in status) || clusterId === null || status.clusterId === clusterId) return probe;
   const fault = {
-    code: foreignCluster,
+    code: foreignClusterCode,
     message:
       `the etcd at this node's address belongs to cluster ${status.clusterId}, but this node ` +
       `belongs to cluster ${clusterId}`,
@@ -84,7 +84,7 @@ export function recordUnlistedMembers(
   return {
     observation: known === undefined ? null : { members: known, statuses, progress: null },
     observedAtMs: atMs,
-    silentSinceMs: silences(silentSinceMs, { members: known ?? [], statuses }, atMs),
+    silentSinceMs: unreachableSince(silentSinceMs, { members: known ?? [], statuses }, atMs),
     steadySinceMs: null,
     muteSinceMs: null,
   };
@@ -106,11 +106,11 @@ export function recordObservation(
     ...checkCoordinator(context, atMs),
     observation,
     observedAtMs: atMs,
-    silentSinceMs: silences(context.silentSinceMs, observation, atMs),
+    silentSinceMs: unreachableSince(context.silentSinceMs, observation, atMs),
     steadySinceMs: steady ? (context.steadySinceMs ?? atMs) : null,
     muteSinceMs: isUnresponsive ? (context.muteSinceMs ?? atMs) : null,
     // An operator may stop members of a paused cluster, so their timeout starts after the pause.
-    suspicions: pauseSeen(context)
+    suspicions: observedPause(context)
       ? []
       : updateSuspicions(context.suspicions, {
           atMs,
@@ -128,20 +128,20 @@ export function recordObservation(
  * too long. The coordinator could otherwise return hours later and discard all writes since (S2).
  */
 function checkCoordinator(context: MemberContext, atMs: number): MemberUpdate {
-  if (!isForsaken(context)) return { orphanedSinceMs: null };
+  if (!isRollbackOrphaned(context)) return { orphanedSinceMs: null };
   const orphanedSinceMs = context.orphanedSinceMs ?? atMs;
   if (atMs - orphanedSinceMs < orphanedPlanMs) return { orphanedSinceMs };
   return { orphanedSinceMs, send: [message('plan.orphaned')] };
 }
 
 /** Returns since when each unreachable member has been unreachable. */
-function silences(
+function unreachableSince(
   before: NodeContext['silentSinceMs'],
   { members, statuses }: Pick<MembersObservation, 'members' | 'statuses'>,
   atMs: number,
 ): NodeContext['silentSinceMs'] {
-  const silent = members.filter(({ id }) => statuses[id] === undefined);
-  return Object.fromEntries(silent.map(({ id }) => [id, before[id] ?? atMs]));
+  const unreachable = members.filter(({ id }) => statuses[id] === undefined);
+  return Object.fromEntries(unreachable.map(({ id }) => [id, before[id] ?? atMs]));
 }
 
 /** Observations from before a stall of this process are no evidence about other members (S17). */

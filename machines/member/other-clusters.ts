@@ -19,8 +19,8 @@ import { quorumIsHeld } from './status.ts';
 export const rebuildMs = 5_000;
 
 export function answerIsRebuilt(context: MemberContext, answer: ClusterAnswer): boolean {
-  const heard = applicableAnswer({ ...context, answer });
-  return heard.kind === 'answers' && isRebuiltFrom(context.identity, heard);
+  const applicable = applicableAnswer({ ...context, answer });
+  return applicable.kind === 'answers' && isRebuiltFrom(context.identity, applicable);
 }
 
 /**
@@ -29,12 +29,15 @@ export function answerIsRebuilt(context: MemberContext, answer: ClusterAnswer): 
  * was meant to replace but never did.
  */
 export function clusterWasReplaced(context: MemberContext, answer: ClusterAnswer): boolean {
-  const heard = applicableAnswer({ ...context, answer });
-  if (heard.kind !== 'answers') return successorIn(context, heard) !== null;
+  const applicable = applicableAnswer({ ...context, answer });
+  if (applicable.kind !== 'answers') return successorIn(context, applicable) !== null;
   const { identity } = context;
   const isInUse =
-    hasReplacedOurCluster(context, heard) || areRivalReplacements(identity, heard.record ?? {});
-  return (isRebuiltFrom(identity, heard) && isInUse) || rollbackLacksQuorum(context, heard);
+    hasReplacedOurCluster(context, applicable) ||
+    areRivalReplacements(identity, applicable.record ?? {});
+  return (
+    (isRebuiltFrom(identity, applicable) && isInUse) || rollbackLacksQuorum(context, applicable)
+  );
 }
 
 /** The cluster serves without this member, because it has the member's old address. */

@@ -1,4 +1,4 @@
-import { faultOf } from '../runtime/params.ts';
+import { toErrorInfo } from '../runtime/params.ts';
 import { hungRequest } from './health.ts';
 import { memberSetup } from './setup.ts';
 
@@ -6,7 +6,7 @@ import { memberSetup } from './setup.ts';
  * An unresponsive etcd is killed once its process shows that it is hung. The exit is then handled
  * like any other.
  */
-export const pulseRegion = memberSetup.createStateConfig({
+export const hangDetectionRegion = memberSetup.createStateConfig({
   description: 'Detects a hung etcd process, and kills it.',
   initial: 'silent',
   states: {
@@ -41,7 +41,10 @@ export const pulseRegion = memberSetup.createStateConfig({
         },
         onError: {
           target: 'silent',
-          actions: { type: 'recordHangCheck', params: ({ event }) => faultOf(event.error).message },
+          actions: {
+            type: 'recordHangCheck',
+            params: ({ event }) => toErrorInfo(event.error).message,
+          },
         },
       },
     },

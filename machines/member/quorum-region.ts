@@ -1,5 +1,5 @@
-import { seekerOf } from '../node/identities.ts';
-import { onObserverBroken, withField } from '../runtime/params.ts';
+import { clusterQueryOf } from '../node/identities.ts';
+import { onObserverError, withField } from '../runtime/params.ts';
 import type { MemberContext } from './context.ts';
 import { memberSetup } from './setup.ts';
 
@@ -7,8 +7,8 @@ import { memberSetup } from './setup.ts';
 const askForSuccessor = {
   id: 'surveySuccessor',
   src: 'surveySuccessor',
-  input: ({ context }: { readonly context: MemberContext }) => seekerOf(context),
-  onError: onObserverBroken,
+  input: ({ context }: { readonly context: MemberContext }) => clusterQueryOf(context),
+  onError: onObserverError,
 } as const;
 
 /** etcd must stop, because the new cluster would lack any write that it acknowledges. */
@@ -20,7 +20,7 @@ const whenReplaced = {
 } as const;
 
 /** An operator may have requested different settings because etcd fails to start here. */
-const whenOrdered = {
+const whenSettingsRequested = {
   actions: withField('send cluster.answered', 'answer'),
   meta: { rule: 'S25' },
 } as const;
@@ -34,7 +34,7 @@ const whenNeededBack = {
 } as const;
 
 /** If a member has two disks, the older one must not become part of a quorum. */
-const besideSecondDisk = {
+const whenSecondDisk = {
   guard: 'memberHasSecondDisk',
   target: '#member.inactive',
   actions: 'send disk.duplicated',
@@ -48,12 +48,12 @@ export const quorumRegion = memberSetup.createStateConfig({
     unknown: {
       description: 'Quorum is not known yet. Asks whether the cluster was replaced (S15).',
       invoke: askForSuccessor,
-      on: { 'cluster.surveyed': [whenReplaced, whenOrdered] },
+      on: { 'cluster.surveyed': [whenReplaced, whenSettingsRequested] },
       always: [
         { guard: 'quorumIsHeld', target: 'held' },
         { guard: 'quorumIsLost', target: 'lost' },
         whenNeededBack,
-        besideSecondDisk,
+        whenSecondDisk,
       ],
     },
     held: {
@@ -82,14 +82,14 @@ export const quorumRegion = memberSetup.createStateConfig({
             actions: withField('send address.outdated', 'answer'),
             meta: { rule: 'S22' },
           },
-          whenOrdered,
+          whenSettingsRequested,
         ],
       },
       always: [
         { guard: 'etcdIsNotProbed', target: 'unknown' },
         { guard: 'quorumIsHeld', target: 'held' },
         whenNeededBack,
-        besideSecondDisk,
+        whenSecondDisk,
       ],
     },
   },

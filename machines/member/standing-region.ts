@@ -1,17 +1,17 @@
 import { withError, withField, withOutput } from '../runtime/params.ts';
 import { memberSetup } from './setup.ts';
 import {
+  highWaterMarkRequest,
   keptRecordRequest,
   meetPeersRequest,
   moveRequest,
   promotionRequest,
   publishRequest,
-  reachRequest,
   recordRequest,
-  settledPinRequest,
+  settledIdentityRequest,
 } from './standing.ts';
 
-export const standingRegion = memberSetup.createStateConfig({
+export const memberRoleRegion = memberSetup.createStateConfig({
   description: 'Tracks this node’s member from learner to voter.',
   initial: 'unknown',
   states: {
@@ -99,7 +99,7 @@ export const standingRegion = memberSetup.createStateConfig({
           invoke: {
             id: 'rememberIdentity',
             src: 'writeIdentity',
-            input: ({ context }) => settledPinRequest(context),
+            input: ({ context }) => settledIdentityRequest(context),
             onDone: {
               target: 'remembered',
               actions: withOutput('send identity.written'),
@@ -159,7 +159,7 @@ export const standingRegion = memberSetup.createStateConfig({
         {
           id: 'rememberReach',
           src: 'rememberReach',
-          input: ({ context }) => reachRequest(context),
+          input: ({ context }) => highWaterMarkRequest(context),
           onDone: { target: 'voting', reenter: true },
           onError: { target: 'voting', reenter: true },
         },

@@ -1,5 +1,5 @@
 import { desiredStateIn } from '../cluster-orders.ts';
-import type { ClusterRecord, Fault } from '../facts.ts';
+import type { ClusterRecord, ErrorInfo } from '../facts.ts';
 import { isOutdated } from '../lifecycle/cluster-record.ts';
 import { isBoundByRollback } from '../lifecycle/going-back.ts';
 import type { LineageParent } from '../lineage-facts.ts';
@@ -9,7 +9,7 @@ import { settledIdentity } from '../node/identities.ts';
 import type { OwnProbe } from '../probe-facts.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
-import { hasEnded, ownStatus } from './status.ts';
+import { hasLeaveOnExitRequest, ownStatus } from './status.ts';
 
 export function hasCaughtUp({ steadySinceMs, settings }: MemberContext, atMs: number): boolean {
   return steadySinceMs !== null && atMs - steadySinceMs >= settings.learnerSteadyMs;
@@ -20,7 +20,7 @@ export function desiredStateHasChanged({ identity }: MemberContext, { size }: Ow
   if (size === undefined || size.lineage !== identity.lineage) return false;
   if (isOutdated(size, identity)) return false;
   return (
-    hasEnded(identity) ||
+    hasLeaveOnExitRequest(identity) ||
     JSON.stringify(desiredStateIn(size)) !== JSON.stringify(desiredStateIn(identity))
   );
 }
@@ -107,7 +107,7 @@ function parentOf(lineage: string | undefined): LineageParent | undefined {
   return lineage === undefined ? undefined : { lineage, snapshotId: 'unknown', revision: 0 };
 }
 
-export function settledPinRequest(context: MemberContext): EffectInput<'writeIdentity'> {
+export function settledIdentityRequest(context: MemberContext): EffectInput<'writeIdentity'> {
   return {
     identity: settledIdentity(context),
     ...because('S8', 'if the disk is lost, this node must remember that it was a member'),
@@ -118,7 +118,10 @@ export function settledPinRequest(context: MemberContext): EffectInput<'writeIde
  * An older copy of a disk votes as if it were complete, so the entries that it lacks could be lost
  * (S2).
  */
-export function reachRequest({ data, identity }: MemberContext): EffectInput<'rememberReach'> {
+export function highWaterMarkRequest({
+  data,
+  identity,
+}: MemberContext): EffectInput<'rememberReach'> {
   const { servedWithout } = data.kind === 'readable' ? data : {};
   return {
     requiredSize: identity.requiredSize,
@@ -134,7 +137,10 @@ export function publishRequest({ identity }: MemberContext): EffectInput<'publis
   };
 }
 
-export function recordSettleError({ failedSettles }: MemberContext, fault: Fault): MemberUpdate {
+export function recordSettleError(
+  { failedSettles }: MemberContext,
+  fault: ErrorInfo,
+): MemberUpdate {
   return { failedSettles: failedSettles + 1, send: [message('error.reported', fault)] };
 }
 

@@ -14,7 +14,7 @@ export function ownStatus({ probe }: Pick<NodeContext, 'probe'>): MemberStatus |
  * Returns the cluster's pause, or null if it is not paused. Returns undefined without a
  * linearizable read, because the pause is then unknown (S1).
  */
-export function pauseSeen({ probe }: Pick<NodeContext, 'probe'>): SeenPause | null | undefined {
+export function observedPause({ probe }: Pick<NodeContext, 'probe'>): SeenPause | null | undefined {
   const isKnown = probe?.linearizable === 'ok' && !probe.pauseIsHidden;
   return isKnown ? (probe.pause ?? null) : undefined;
 }
@@ -44,7 +44,7 @@ export function quorumIsLost(context: ClusterView): boolean {
  * Returns the peers that report quorum while this node's etcd has none. A node announces that it is
  * running for as long as its linearizable reads succeed.
  */
-export function quorumWitnesses(context: ClusterView): readonly Peer[] {
+export function peersReportingQuorum(context: ClusterView): readonly Peer[] {
   return quorumIsHeld(context) ? [] : nodesWithQuorum(context);
 }
 
@@ -78,7 +78,7 @@ export function isSettled(context: ClusterView): boolean {
     identity.supersededBy === undefined &&
     identity.memberId === status.memberId &&
     identity.clusterId === status.clusterId &&
-    !hasEnded(identity)
+    !hasLeaveOnExitRequest(identity)
   );
 }
 
@@ -86,7 +86,7 @@ export function isSettled(context: ClusterView): boolean {
  * This node requested its member's removal when it stopped. It runs again, so the request must be
  * withdrawn.
  */
-export function hasEnded({ leaving = [], memberId }: Identity): boolean {
+export function hasLeaveOnExitRequest({ leaving = [], memberId }: Identity): boolean {
   return leaving.some(({ id, isEnding }) => isEnding === true && id === memberId);
 }
 
@@ -119,11 +119,11 @@ export function ownLag(context: Pick<NodeContext, 'observation' | 'probe'>): num
 }
 
 /** The error code that replaces every answer from an etcd of another cluster. */
-export const foreignCluster = 'foreign-cluster';
+export const foreignClusterCode = 'foreign-cluster';
 
 /** The etcd at this node's address belongs to a different cluster than the identity names. */
 export function clusterIsForeign({ probe }: Pick<NodeContext, 'probe'>): boolean {
-  return probe !== null && 'code' in probe.status && probe.status.code === foreignCluster;
+  return probe !== null && 'code' in probe.status && probe.status.code === foreignClusterCode;
 }
 
 /** This node performs the cluster-wide duties. Only `peers` count as other candidates. */

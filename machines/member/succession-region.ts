@@ -1,6 +1,6 @@
 import { rivalsOf } from '../lifecycle/succession.ts';
-import { seekerOf } from '../node/identities.ts';
-import { onObserverBroken, withError, withField, withOutput } from '../runtime/params.ts';
+import { clusterQueryOf } from '../node/identities.ts';
+import { onObserverError, withError, withField, withOutput } from '../runtime/params.ts';
 import { withstandRequest } from './other-clusters.ts';
 import { memberSetup } from './setup.ts';
 
@@ -8,7 +8,7 @@ import { memberSetup } from './setup.ts';
  * Handles a stall that was long enough to build another cluster. This node accepted no writes
  * during it, so the time for which the cluster has had quorum starts again.
  */
-const beginAgain = {
+const restartAfterStall = {
   guard: withField('processWasStalled', 'delayMs'),
   target: 'undisputed',
   reenter: true,
@@ -21,7 +21,7 @@ const beginAgain = {
  * later with a quorum of their own, they step down. But if they were only partitioned and kept
  * accepting writes, an operator has to choose between the two clusters.
  */
-export const successionRegion = memberSetup.createStateConfig({
+export const splitBrainRegion = memberSetup.createStateConfig({
   description: 'Detects split brain: a second cluster of the same origin that accepts writes.',
   initial: 'undisputed',
   states: {
@@ -41,7 +41,7 @@ export const successionRegion = memberSetup.createStateConfig({
         { guard: 'rivalsAreAlive', target: 'heard', meta: { rule: 'S15' } },
       ],
       after: { establishment: { target: 'established' } },
-      on: { 'loop.delayed': beginAgain },
+      on: { 'loop.delayed': restartAfterStall },
     },
     established: {
       description: 'Gossip shows no second cluster. This cluster has had quorum for a while.',
@@ -50,7 +50,7 @@ export const successionRegion = memberSetup.createStateConfig({
         { guard: 'rivalsWereMissed', target: 'withstanding', meta: { rule: 'S15' } },
         { guard: 'rivalsAreAlive', target: 'heard', meta: { rule: 'S17' } },
       ],
-      on: { 'loop.delayed': beginAgain },
+      on: { 'loop.delayed': restartAfterStall },
     },
     withstanding: {
       description: 'Records and announces that this cluster had quorum before the other appeared.',
@@ -91,13 +91,13 @@ export const successionRegion = memberSetup.createStateConfig({
         id: 'surveyRivals',
         src: 'surveyRivals',
         input: ({ context }) => ({
-          seeker: seekerOf(context),
+          seeker: clusterQueryOf(context),
           clientUrls: [
             ...(context.observation?.members ?? []).flatMap((member) => member.clientUrls),
             ...rivalsOf(context).map(({ clientUrl }) => clientUrl),
           ],
         }),
-        onError: onObserverBroken,
+        onError: onObserverError,
       },
       on: {
         'cluster.surveyed': {

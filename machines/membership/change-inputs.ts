@@ -11,10 +11,11 @@ export function otherEndpoints(context: ClusterView): readonly string[] {
     .sort((a, b) => Number(answering.includes(b.id)) - Number(answering.includes(a.id)))
     .flatMap((member) => member.clientUrls);
   // An older cluster may still run alongside the one that answered, and must be ignored (S15).
-  const meant = answer.kind === 'answers' ? [null, answer.clusterId] : null;
+  const allowedClusterIds = answer.kind === 'answers' ? [null, answer.clusterId] : null;
   const gossiped = peers
     .filter(
-      ({ liveness, clusterId }) => liveness === 'alive' && (meant?.includes(clusterId) ?? true),
+      ({ liveness, clusterId }) =>
+        liveness === 'alive' && (allowedClusterIds?.includes(clusterId) ?? true),
     )
     .map(({ clientUrl }) => clientUrl);
   return [...new Set([...urls, ...gossiped])];

@@ -1,6 +1,6 @@
 import { clusterView } from '../context.ts';
-import { inWords } from '../durations.ts';
-import { isResponsibleNode, ownStatus, pauseSeen } from '../member/status.ts';
+import { formatExactDuration } from '../durations.ts';
+import { isResponsibleNode, observedPause, ownStatus } from '../member/status.ts';
 import { leaderStatus, learnersOf, memberName } from '../quorum.ts';
 import { nextSettings } from '../rolling-restart/next-settings.ts';
 import { allRunAsRequested } from '../rolling-restart/progress.ts';
@@ -9,7 +9,7 @@ import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { changeRequest } from './change-inputs.ts';
 import { noFailedChanges } from './change-results.ts';
 import { ownDueRemoval } from './due-removal.ts';
-import type { MembershipChange, RemovalGround } from './evidence.ts';
+import type { MembershipChange, RemovalReason } from './evidence.ts';
 import { leaderIsToLeave } from './size.ts';
 
 export const membershipContext = defineContext({
@@ -52,7 +52,7 @@ export function settingsAreReached(context: MembershipContext): boolean {
 /** This node's member is to be removed but is the leader, so it must transfer leadership first. */
 export function ownLeaderIsToLeave(context: MembershipContext): boolean {
   const { identity, observation, peers } = context;
-  if (observation === null || pauseSeen(context) !== null) return false;
+  if (observation === null || observedPause(context) !== null) return false;
   // The last observation may be from before leadership moved to this member.
   const leaders = [ownStatus(context)?.leaderId, leaderStatus(observation.statuses)?.memberId];
   const isLeader = leaders.every((id) => id === identity.memberId);
@@ -83,7 +83,7 @@ export function removalRequest(context: MembershipContext): EffectInput<'changeM
   const member = context.observation?.members.find(({ id }) => id === memberId);
   const name = member === undefined ? memberId : memberName(member);
   const { clientUrl, peerUrl, zone } = context.settings;
-  const since = inWords(ground !== null && 'heldMs' in ground ? ground.heldMs : 0);
+  const duration = formatExactDuration(ground !== null && 'heldMs' in ground ? ground.heldMs : 0);
   return {
     ...changeRequest(context),
     endpoints: [clientUrl],
@@ -92,14 +92,14 @@ export function removalRequest(context: MembershipContext): EffectInput<'changeM
     ...reasonOfRemoval(ground?.kind),
   };
 
-  function reasonOfRemoval(kind: RemovalGround['kind'] | undefined) {
+  function reasonOfRemoval(kind: RemovalReason['kind'] | undefined) {
     switch (kind) {
       case 'staleLearner':
-        return because('S13', `learner ${name} has failed to catch up for ${since}`);
+        return because('S13', `learner ${name} has failed to catch up for ${duration}`);
       case 'ordered':
         return because('S25', `${name} is the next member to leave at an operator's request`);
       default:
-        return because('S11', `all checks have shown member ${name} as down for ${since}`);
+        return because('S11', `all checks have shown member ${name} as down for ${duration}`);
     }
   }
 }

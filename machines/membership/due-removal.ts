@@ -1,8 +1,8 @@
 import { desiredStateIn } from '../cluster-orders.ts';
 import type { ClusterView } from '../context.ts';
-import { isResponsibleNode, pauseSeen } from '../member/status.ts';
+import { isResponsibleNode, observedPause } from '../member/status.ts';
 import type { MembershipChange } from './evidence.ts';
-import type { Seats } from './refuse-vain-removal.ts';
+import type { MembershipView } from './refuse-vain-removal.ts';
 import { departingMember } from './size.ts';
 import { dueRemoval, type KeptMember, keptMember } from './suspicions.ts';
 
@@ -13,9 +13,10 @@ export function ownDueRemoval(context: RemovalView): MembershipChange | null {
   // A rollback plan lists the current members, so it counts as a change in progress (S14).
   if (context.identity.plan !== null || !isResponsibleNode(context)) return null;
   const { lastChange, suspicions, settings } = context;
-  const heldBack = lastChange?.kind === 'busy' ? null : (lastChange?.memberId ?? null);
+  const lastRefusedId = lastChange?.kind === 'busy' ? null : (lastChange?.memberId ?? null);
   return (
-    dueRemoval(suspicions, settings.policy, seatsSeen(context), heldBack) ?? ownDeparture(context)
+    dueRemoval(suspicions, settings.policy, membershipView(context), lastRefusedId) ??
+    ownDeparture(context)
   );
 }
 
@@ -25,7 +26,7 @@ export function ownDueRemoval(context: RemovalView): MembershipChange | null {
 function ownDeparture(context: RemovalView): MembershipChange | null {
   const { identity, observation, peers, settings } = context;
   // While the cluster is paused, each attempt would take a snapshot and then be refused.
-  if (observation === null || pauseSeen(context) !== null) return null;
+  if (observation === null || observedPause(context) !== null) return null;
   const { members, statuses } = observation;
   const places = [...peers, settings];
   const member = departingMember({ ...identity, members, statuses, peers, places });
@@ -35,10 +36,10 @@ function ownDeparture(context: RemovalView): MembershipChange | null {
 
 /** Returns the dead member that is deliberately kept in the list, with the reason, or null. */
 export function keptMemberOf(context: RemovalView): KeptMember | null {
-  return keptMember(context.suspicions, context.settings.policy, seatsSeen(context));
+  return keptMember(context.suspicions, context.settings.policy, membershipView(context));
 }
 
-function seatsSeen({ observation, peers, identity }: RemovalView): Seats {
+function membershipView({ observation, peers, identity }: RemovalView): MembershipView {
   const { members = [], statuses = {} } = observation ?? {};
   return { members, statuses, peers, ...desiredStateIn(identity) };
 }

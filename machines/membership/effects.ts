@@ -1,8 +1,8 @@
-import type { ClusterId, Fault, Member, MemberId } from '../facts.ts';
+import type { ClusterId, ErrorInfo, Member, MemberId } from '../facts.ts';
 import type { Refusal } from '../rules.ts';
-import { effect, type WishNames } from '../runtime/declare.ts';
+import { effect, type ShadowNames } from '../runtime/declare.ts';
 import type { MembershipChange, MembershipPolicy } from './evidence.ts';
-import type { Place } from './zones.ts';
+import type { NodeZone } from './zones.ts';
 
 /** The outcome of a membership change. Only `done` is certain to have changed anything. */
 export type ChangeOutcome =
@@ -18,11 +18,11 @@ export type ChangeOutcome =
       readonly refusal: Refusal;
       /** Set if the change was refused because the cluster is paused, which is temporary. */
       readonly isPaused?: true;
-    } & HeldBack)
+    } & RemovalTarget)
   | { readonly kind: 'busy'; readonly holder: string }
-  | ({ readonly kind: 'failed'; readonly fault: Fault } & HeldBack);
+  | ({ readonly kind: 'failed'; readonly fault: ErrorInfo } & RemovalTarget);
 
-interface HeldBack {
+interface RemovalTarget {
   /** The member that was to be removed. Absent for other changes, and in older event logs. */
   readonly memberId?: MemberId;
 }
@@ -40,7 +40,7 @@ export interface ChangeRequest extends ClusterEndpoints {
   readonly requiredSize: number;
   readonly policy: MembershipPolicy;
   /** This node's zone, if any. A removal needs it, because gossip only reports the other nodes. */
-  readonly place?: Place;
+  readonly place?: NodeZone;
 }
 
 export const membershipActors = {
@@ -75,7 +75,7 @@ export const membershipActors = {
   ),
 };
 
-function describeMembershipChange(change: MembershipChange, { node, nameOf }: WishNames): string {
+function describeMembershipChange(change: MembershipChange, { node, nameOf }: ShadowNames): string {
   switch (change.kind) {
     case 'remove':
       return `removed member ${nameOf(change.memberId)}`;

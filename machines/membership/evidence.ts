@@ -1,7 +1,7 @@
 import type { LeavingMember } from '../cluster-orders.ts';
 import type { ClusterId, Member, MemberId, MemberStatus, Peer, RaftProgress } from '../facts.ts';
 import type { Pause } from '../pause-facts.ts';
-import type { Place } from './zones.ts';
+import type { NodeZone } from './zones.ts';
 
 /** A change to etcd's member list, as data. A removal names its reason (S11, S12 or S13). */
 export type MembershipChange =
@@ -23,10 +23,10 @@ export type MembershipChange =
   | {
       readonly kind: 'remove';
       readonly memberId: MemberId;
-      readonly ground: RemovalGround;
+      readonly ground: RemovalReason;
     };
 
-export type RemovalGround =
+export type RemovalReason =
   /** The evidence of S11 has shown it gone for `heldMs`, which covers the whole timeout. */
   | { readonly kind: 'gone'; readonly heldMs: number }
   /** The caller owns the member's peer URL, and has lost its data (S12). */
@@ -46,7 +46,7 @@ export interface RaftProgressPair {
 }
 
 /** The members that were replaced at one address in the last hour, and the time since the last. */
-export interface LostBefore {
+export interface RecentDiskLosses {
   readonly memberIds: readonly MemberId[];
   readonly sinceMs: number;
 }
@@ -63,7 +63,7 @@ export interface ClusterEvidence {
   /**
    * The zones of the members' machines. If absent, those of `peers` are used, which omit our own.
    */
-  readonly places?: readonly Place[];
+  readonly places?: readonly NodeZone[];
   /** Null if it was not requested, or if the leader is unreachable. */
   readonly raft: RaftProgressPair | null;
   /**
@@ -81,7 +81,7 @@ export interface ClusterEvidence {
   /** The voters that were removed automatically in the last hour, as recorded in the cluster. */
   readonly removedLastHour: readonly MemberId[];
   /** For a replacement (S12): how often the same disk was lost in the last hour. */
-  readonly lostBefore?: LostBefore;
+  readonly lostBefore?: RecentDiskLosses;
   /** The peer URLs of the learners that were added in the last hour and have not become voters. */
   readonly unfinishedAdditions: readonly string[];
   /** Set while an operator has paused the cluster. */

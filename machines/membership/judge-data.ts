@@ -29,18 +29,18 @@ export interface HashedMember {
 }
 
 /** Compares the members' hashes. A majority is counted over all members, even unreachable ones. */
-export function judgeData(members: readonly HashedMember[]): DataVerdict {
+export function compareDataHashes(members: readonly HashedMember[]): DataVerdict {
   const hashes = members.flatMap(({ hash }) => hash ?? []);
   if (new Set(hashes).size < 2) {
-    const isWhole = hashes.length === members.length || members.length === 1;
-    return { kind: isWhole ? 'same' : 'unknown' };
+    const isComplete = hashes.length === members.length || members.length === 1;
+    return { kind: isComplete ? 'same' : 'unknown' };
   }
-  const most = majorityHash(members);
-  if (most === undefined) return { kind: 'disputed' };
-  const differing = members.filter(({ hash }) => hash !== null && hash !== most);
+  const majority = majorityHash(members);
+  if (majority === undefined) return { kind: 'disputed' };
+  const differing = members.filter(({ hash }) => hash !== null && hash !== majority);
   const names = differing.map(({ name }) => name);
   if (trustedMajorityHash(members) !== undefined) return { kind: 'differing', names };
-  const copies = members.filter(({ hash, mayBeCopy }) => mayBeCopy && hash === most);
+  const copies = members.filter(({ hash, mayBeCopy }) => mayBeCopy && hash === majority);
   return { kind: 'differing', names, copies: copies.map(({ name }) => name) };
 }
 
@@ -55,8 +55,8 @@ export function isUndecided(verdict: DataVerdict): boolean {
  */
 export function isSuspect(name: string, members: readonly HashedMember[]): boolean {
   const own = members.find((one) => one.name === name)?.hash ?? null;
-  const most = trustedMajorityHash(members);
-  return most === undefined ? isUndecided(judgeData(members)) : own !== most;
+  const majority = trustedMajorityHash(members);
+  return majority === undefined ? isUndecided(compareDataHashes(members)) : own !== majority;
 }
 
 /** Tells whether a majority of all members has the same data as this one. */
@@ -67,8 +67,8 @@ export function matchesMajorityHash(name: string, members: readonly HashedMember
 
 /** Returns the majority's hash. If any member differs, possible copies are not counted. */
 function trustedMajorityHash(members: readonly HashedMember[]): number | undefined {
-  const most = majorityHash(members);
-  if (members.every(({ hash }) => hash === null || hash === most)) return most;
+  const majority = majorityHash(members);
+  if (members.every(({ hash }) => hash === null || hash === majority)) return majority;
   return majorityHash(members.map((one) => (one.mayBeCopy ? { ...one, hash: null } : one)));
 }
 

@@ -1,4 +1,4 @@
-import { securingDeadlineMs, snapshotBeforeChange } from '../backup/snapshot-inputs.ts';
+import { preChangeSnapshotTimeoutMs, snapshotBeforeChange } from '../backup/snapshot-inputs.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { because } from '../runtime/effect-input.ts';
@@ -45,7 +45,7 @@ const chart = chartSetup({
   },
   actions: { recordChange },
   delays: {
-    securingDeadline: securingDeadlineMs,
+    securingDeadline: preChangeSnapshotTimeoutMs,
     membershipCooldown: (context) => backoffMs(context.failedChanges, [2_000, 60_000], context),
     capRetry: capRetryMs,
   },

@@ -1,7 +1,7 @@
 import type { Member, MemberId } from '../facts.ts';
 import { memberName, quorumMargin, votersOf } from '../quorum.ts';
 import { servingVoters } from './signs-of-life.ts';
-import { departingMember, type ResizeFacts, seatsOf } from './size.ts';
+import { departingMember, desiredSizeOf, type ResizeFacts } from './size.ts';
 
 /** One step of a resize. */
 export interface SizeStep {
@@ -23,12 +23,12 @@ export interface SizePlan {
  * Plans a resize from the current state. Standby nodes join one at a time, or members leave
  * according to S25. The node that carries it out plans again before each step.
  */
-export function planSize(sight: ResizeFacts, standingBy: readonly string[]): SizePlan {
-  const seats = seatsOf(sight);
-  const joining = Math.max(0, seats - sight.members.length);
-  const { members } = sight;
-  const margin = marginOf(sight);
-  const steps = [...joins(members.length, margin, joining, standingBy), ...leaves(sight)];
+export function planSize(facts: ResizeFacts, standingBy: readonly string[]): SizePlan {
+  const seats = desiredSizeOf(facts);
+  const joining = Math.max(0, seats - facts.members.length);
+  const { members } = facts;
+  const margin = marginOf(facts);
+  const steps = [...joins(members.length, margin, joining, standingBy), ...leaves(facts)];
   return { members: members.length, margin, steps };
 }
 
@@ -50,12 +50,12 @@ function joins(
   });
 }
 
-function leaves(sight: ResizeFacts): readonly SizeStep[] {
-  const member = departingMember(sight);
+function leaves(facts: ResizeFacts): readonly SizeStep[] {
+  const member = departingMember(facts);
   if (member === undefined) return [];
-  const members = sight.members.filter(({ id }) => id !== member.id);
-  const statuses = without(sight.statuses, member.id);
-  const next = { ...sight, members, statuses };
+  const members = facts.members.filter(({ id }) => id !== member.id);
+  const statuses = without(facts.statuses, member.id);
+  const next = { ...facts, members, statuses };
   const step = { name: memberName(member), members: members.length, margin: marginOf(next) };
   return [{ kind: 'leaves', ...step }, ...leaves(next)];
 }
@@ -64,6 +64,6 @@ function without<T>(record: Readonly<Record<MemberId, T>>, id: MemberId) {
   return Object.fromEntries(Object.entries(record).filter(([key]) => key !== id));
 }
 
-function marginOf(sight: ResizeFacts & { readonly members: readonly Member[] }): number {
-  return quorumMargin(servingVoters(sight).length, votersOf(sight.members).length);
+function marginOf(facts: ResizeFacts & { readonly members: readonly Member[] }): number {
+  return quorumMargin(servingVoters(facts).length, votersOf(facts.members).length);
 }

@@ -1,8 +1,8 @@
-import { inWords } from '../durations.ts';
+import { formatExactDuration } from '../durations.ts';
 import type { Member } from '../facts.ts';
 import { advise, type Remedy, restartWith, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
-import type { ClusterEvidence, LostBefore, MembershipPolicy } from './evidence.ts';
+import type { ClusterEvidence, MembershipPolicy, RecentDiskLosses } from './evidence.ts';
 
 /**
  * S14: removals per hour are capped. An earlier attempt on the same member does not count, and a
@@ -35,7 +35,7 @@ function raiseCap(cap: number, text: string): Remedy {
 const minuteMs = 60_000;
 
 /** A machine that keeps losing its disk is replaced with a back-off of up to 16 minutes. */
-function refuseRepeatedDiskLoss(lost: LostBefore | undefined, cap: number): Refusal | null {
+function refuseRepeatedDiskLoss(lost: RecentDiskLosses | undefined, cap: number): Refusal | null {
   const times = lost?.memberIds.length ?? 0;
   if (lost === undefined || times < cap) return null;
   const leftMs = Math.min(2 ** (times - cap), 16) * minuteMs - lost.sinceMs;
@@ -44,7 +44,7 @@ function refuseRepeatedDiskLoss(lost: LostBefore | undefined, cap: number): Refu
     rule: 'S14',
     sentence:
       `this node lost its disk ${times} times within an hour, so its member is replaced again ` +
-      `only in ${inWords(leftMs)}`,
+      `only in ${formatExactDuration(leftMs)}`,
     ...advise(
       takeAction('repair-disk', 'Find out why this machine loses its disk.'),
       raiseCap(times + 1, 'To replace it now, restart e2d with a higher --max-removals-per-hour.'),

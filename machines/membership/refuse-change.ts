@@ -1,4 +1,4 @@
-import { inWords } from '../durations.ts';
+import { formatExactDuration } from '../durations.ts';
 import type { Member, Peer } from '../facts.ts';
 import {
   committedIndex,
@@ -29,7 +29,7 @@ import {
   servingVoters,
   unreachableForAll,
 } from './signs-of-life.ts';
-import { refuseDeparture, seatsOf } from './size.ts';
+import { desiredSizeOf, refuseDeparture } from './size.ts';
 
 type Removal = Extract<MembershipChange, { kind: 'remove' }>;
 
@@ -70,7 +70,7 @@ export function refuseChange(
 /** S10: more than half of the required nodes, including this one, must be alive in gossip. */
 export function refuseWithoutMajority({ peers, ...size }: ClusterEvidence): Refusal | null {
   // A shrinking cluster counts only its desired size.
-  const requiredSize = Math.min(size.requiredSize, seatsOf(size));
+  const requiredSize = Math.min(size.requiredSize, desiredSizeOf(size));
   const alive = 1 + peers.filter((peer) => peer.liveness === 'alive').length;
   if (alive >= quorumOf(requiredSize)) return null;
   return {
@@ -90,7 +90,7 @@ function refuseUncounted(
   { isLocked, members, ...size }: ClusterEvidence,
 ): Refusal | null {
   if (isLocked || change.kind !== 'remove' || change.ground.kind !== 'gone') return null;
-  const missing = seatsOf(size) - members.length;
+  const missing = desiredSizeOf(size) - members.length;
   if (missing <= 0) return null;
   return {
     rule: 'S14',
@@ -113,7 +113,7 @@ function refuseWithoutQuorum(evidence: ClusterEvidence): Refusal | null {
 
 function refuseAddition(peerUrl: string, evidence: ClusterEvidence): Refusal | null {
   const { members } = evidence;
-  const seats = seatsOf(evidence);
+  const seats = desiredSizeOf(evidence);
   const taken = memberAt(members, peerUrl);
   if (taken) {
     return {
@@ -231,13 +231,13 @@ function refuseRemoval(
   const isHealthy = servingVoters(evidence).includes(member);
   return (
     refuseSecondLearner(evidence.members, member.id) ??
-    refuseGround(change, member, evidence, policy) ??
+    refuseRemovalReason(change, member, evidence, policy) ??
     (member.learner || (isOrdered && isHealthy) ? null : refuseLostMargin(member, evidence)) ??
     (member.learner || isOrdered ? null : refuseCapped(member, evidence, policy))
   );
 }
 
-function refuseGround(
+function refuseRemovalReason(
   { ground }: Removal,
   member: Member,
   evidence: ClusterEvidence,
@@ -252,10 +252,10 @@ function refuseGround(
     case 'sameAddress':
       return (
         refuseForeignAddress(member, ground.peerUrl, evidence) ??
-        refuseWithoutSuccessor(member, ground.peerUrl, evidence)
+        refuseWithoutReplacement(member, ground.peerUrl, evidence)
       );
     case 'staleLearner':
-      return refuseYoungLearner(member, ground.heldMs, policy);
+      return refuseBeforeLearnerTimeout(member, ground.heldMs, policy);
     case 'ordered':
       return refuseDeparture(member, evidence);
   }
@@ -276,8 +276,8 @@ function refuseWithoutEvidence(
     return {
       rule: 'S11',
       sentence:
-        `member ${memberName(member)} has been down for ${inWords(heldMs)}, less than the ` +
-        `timeout of ${inWords(policy.healthCheckTimeoutMs)}`,
+        `member ${memberName(member)} has been down for ${formatExactDuration(heldMs)}, less than the ` +
+        `timeout of ${formatExactDuration(policy.healthCheckTimeoutMs)}`,
     };
   }
   if (aliveInGossip(member, evidence)) {
@@ -289,14 +289,14 @@ function refuseWithoutEvidence(
       sentence: `not all nodes confirm that member ${memberName(member)} is unreachable`,
     };
   }
-  return refuseHeardByLeader(member, evidence);
+  return refuseIfFollowingLeader(member, evidence);
 }
 
 /**
  * The third kind of evidence: the leader reports that the member's log is stalled while others
  * grow, or the cloud reports that its machine is gone.
  */
-function refuseHeardByLeader(
+function refuseIfFollowingLeader(
   member: Member,
   { raft, isTerminated }: ClusterEvidence,
 ): Refusal | null {
@@ -360,17 +360,17 @@ function refuseForeignAddress(
 }
 
 /** S12: a voter is replaced and not just removed, so its replacement must be able to join. */
-function refuseWithoutSuccessor(
+function refuseWithoutReplacement(
   member: Member,
   peerUrl: string,
   evidence: ClusterEvidence,
 ): Refusal | null {
   const members = evidence.members.filter((one) => one !== member);
-  const isSucceeded = !member.learner && members.length < seatsOf(evidence);
+  const isSucceeded = !member.learner && members.length < desiredSizeOf(evidence);
   return isSucceeded ? refuseAddition(peerUrl, { ...evidence, members }) : null;
 }
 
-function refuseYoungLearner(
+function refuseBeforeLearnerTimeout(
   member: Member,
   heldMs: number,
   policy: MembershipPolicy,
@@ -381,7 +381,7 @@ function refuseYoungLearner(
   if (heldMs >= policy.learnerTimeoutMs) return null;
   return {
     rule: 'S13',
-    sentence: `learner ${memberName(member)} has ${inWords(policy.learnerTimeoutMs - heldMs)} left to catch up`,
+    sentence: `learner ${memberName(member)} has ${formatExactDuration(policy.learnerTimeoutMs - heldMs)} left to catch up`,
   };
 }
 

@@ -4,17 +4,17 @@ import type { Refusal } from '../rules.ts';
 import { blockedBy } from '../versions/known.ts';
 import type { ClusterEvidence } from './evidence.ts';
 
-type Sight = Pick<ClusterEvidence, 'members' | 'statuses'>;
+type MemberView = Pick<ClusterEvidence, 'members' | 'statuses'>;
 
 /**
  * S23: returns the hazard that forbids defragmenting any member now, or null. `refuseRestart`
  * decides whether a member may be unavailable at all.
  */
-export function refuseDefragmentation(sight: Sight): Refusal | null {
-  const concern = blockedBy('defragmentation', versionsOf(sight));
-  const receiver = concern && sight.members.find((member) => mayReceiveSnapshot(member, sight));
-  if (!concern || !receiver) return null;
-  const { hazard, version } = concern;
+export function refuseDefragmentation(view: MemberView): Refusal | null {
+  const match = blockedBy('defragmentation', versionsOf(view));
+  const receiver = match && view.members.find((member) => mayReceiveSnapshot(member, view));
+  if (!match || !receiver) return null;
+  const { hazard, version } = match;
   return {
     rule: 'S23',
     sentence:
@@ -24,7 +24,7 @@ export function refuseDefragmentation(sight: Sight): Refusal | null {
 }
 
 /** A leader sends its whole database to a member that lacks more log entries than it retains. */
-function mayReceiveSnapshot({ id, learner }: Member, { statuses }: Sight): boolean {
+function mayReceiveSnapshot({ id, learner }: Member, { statuses }: MemberView): boolean {
   const own = statuses[id];
   const committed = committedIndex(statuses);
   if (learner || own === undefined || committed === undefined) return true;
@@ -32,11 +32,11 @@ function mayReceiveSnapshot({ id, learner }: Member, { statuses }: Sight): boole
 }
 
 /** S23: returns why the peer URLs of these members may not be changed now, or null. */
-export function refuseUpdateOf(members: readonly Member[], sight: Sight): Refusal | null {
+export function refuseUpdateOf(members: readonly Member[], view: MemberView): Refusal | null {
   const learner = members.find((member) => member.learner);
-  const concern = learner && blockedBy('learner', versionsOf(sight));
-  if (!learner || !concern) return null;
-  const { hazard, version } = concern;
+  const match = learner && blockedBy('learner', versionsOf(view));
+  if (!learner || !match) return null;
+  const { hazard, version } = match;
   return {
     rule: 'S23',
     sentence:
@@ -49,17 +49,17 @@ export function refuseUpdateOf(members: readonly Member[], sight: Sight): Refusa
  * S23: returns the hazard that explains why etcd refused to add a member, or null. Only etcd knows
  * whether it can reach the other members, so the addition is tried first.
  */
-export function whyNoAddition(sight: Sight): string | null {
-  const silent = votersOf(sight.members).find(({ id }) => sight.statuses[id] === undefined);
-  const concern = silent && blockedBy('membership', versionsOf(sight));
-  if (!silent || !concern) return null;
-  const { hazard, version } = concern;
+export function whyNoAddition(view: MemberView): string | null {
+  const unreachable = votersOf(view.members).find(({ id }) => view.statuses[id] === undefined);
+  const match = unreachable && blockedBy('membership', versionsOf(view));
+  if (!unreachable || !match) return null;
+  const { hazard, version } = match;
   return (
-    `${memberName(silent)} is unreachable, and with etcd ${version}, ${hazard.sentence} (S23). ` +
+    `${memberName(unreachable)} is unreachable, and with etcd ${version}, ${hazard.sentence} (S23). ` +
     `To continue, ${hazard.remedy}`
   );
 }
 
-function versionsOf({ statuses }: Sight): readonly string[] {
+function versionsOf({ statuses }: MemberView): readonly string[] {
   return Object.values(statuses).map(({ version }) => version);
 }

@@ -8,21 +8,21 @@ export function refusePaused({ pause }: { readonly pause?: Pause }): Refusal | n
   if (pause === undefined) return null;
   return {
     rule: 'S14',
-    sentence: `the cluster is paused ${byWhom(pause)}`,
+    sentence: `the cluster is paused ${describePauseAuthor(pause)}`,
     ...advise(runCommand(['cluster', 'resume'])),
   };
 }
 
-/** Returns text such as ` for another 2h`, to precede `byWhom`. Empty if the end is unknown. */
-export function howLong(
+/** Returns text such as ` for another 2h`, to precede `describePauseAuthor`. Empty if the end is unknown. */
+export function describePauseDuration(
   { leftMs, isEndless, at }: PauseReport,
-  inWords: (spanMs: number) => string,
+  formatDuration: (spanMs: number) => string,
 ): string {
   if (isEndless) return ` indefinitely${at === undefined ? '' : `, requested ${at}`}`;
-  return leftMs === null ? '' : ` for another ${inWords(leftMs)}`;
+  return leftMs === null ? '' : ` for another ${formatDuration(leftMs)}`;
 }
 
 /** Returns text such as `by ann@db1 (moving racks)`, for a message about a pause. */
-export function byWhom({ by, why }: Pause): string {
+export function describePauseAuthor({ by, why }: Pause): string {
   return `by ${by ?? 'an unknown operator'} (${why ?? 'reason unreadable'})`;
 }

@@ -4,7 +4,7 @@ import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
 import { refuseWithoutMajority } from './refuse-change.ts';
 import { refusePaused } from './refuse-paused.ts';
-import { seatsOf } from './size.ts';
+import { desiredSizeOf } from './size.ts';
 
 /**
  * How a restart with the current CAs and certificates would affect connections to other members.
@@ -17,7 +17,7 @@ export interface TrustReport {
 }
 
 /** For a restart that does not change which CAs etcd trusts. */
-const asBefore: TrustReport = { refusal: null, trustedAnew: [] };
+const unchangedTrust: TrustReport = { refusal: null, trustedAnew: [] };
 
 /**
  * Returns the rule that forbids restarting a healthy member now, or null if all rules allow it. The
@@ -25,7 +25,7 @@ const asBefore: TrustReport = { refusal: null, trustedAnew: [] };
  * restart (S14). A voter that is down only because it is not trusted yet does not count, because
  * the restart brings it back.
  */
-export function refuseRestart(evidence: ClusterEvidence, trust = asBefore): Refusal | null {
+export function refuseRestart(evidence: ClusterEvidence, trust = unchangedTrust): Refusal | null {
   return (
     refusePaused(evidence) ??
     refuseWithoutMajority(evidence) ??
@@ -37,34 +37,34 @@ export function refuseRestart(evidence: ClusterEvidence, trust = asBefore): Refu
 /** S14: a member may be briefly unavailable only if all others are healthy. Null if it may. */
 export function refuseSecondUnavailable(
   evidence: ClusterEvidence,
-  trust = asBefore,
+  trust = unchangedTrust,
 ): Refusal | null {
   return (
     refuseChangeUnderWay(evidence) ??
     refuseWhileVoterIsUnhealthy(evidence, trust) ??
-    refuseBeforeNewcomer(evidence)
+    refuseWhileNodeIsJoining(evidence)
   );
 }
 
 /** With two voters, stopping one blocks writes. If a third is about to join, other work waits. */
-function refuseBeforeNewcomer({
+function refuseWhileNodeIsJoining({
   members,
   peers,
   leaving = [],
   ...size
 }: ClusterEvidence): Refusal | null {
-  if (votersOf(members).length !== 2 || seatsOf(size) < 3) return null;
-  const newcomer = peers.find(
+  if (votersOf(members).length !== 2 || desiredSizeOf(size) < 3) return null;
+  const joiningPeer = peers.find(
     (peer) =>
       peer.liveness === 'alive' &&
       !members.some((member) => isNodeOfMember(peer, member)) &&
       !leaving.some(({ name, mayReturn }) => name === peer.name && mayReturn !== true),
   );
-  if (newcomer === undefined) return null;
+  if (joiningPeer === undefined) return null;
   return {
     rule: 'S14',
     sentence:
-      `${newcomer.name} must join first, because stopping one of two members would block ` +
+      `${joiningPeer.name} must join first, because stopping one of two members would block ` +
       'writes',
   };
 }

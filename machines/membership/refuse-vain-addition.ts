@@ -4,7 +4,7 @@ import { isNodeOfMember } from '../quorum.ts';
 import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
-import { isMeantFor, seatsOf } from './size.ts';
+import { desiredSizeOf, isMeantFor } from './size.ts';
 
 /**
  * The hourly cap on additions of one node that never reach promotion. A learner does not affect
@@ -41,7 +41,7 @@ export function refuseTwoMemberCluster(
   peerUrl: string,
   { members, peers, ...size }: ClusterDesiredState & Pick<ClusterEvidence, 'members' | 'peers'>,
 ): Refusal | null {
-  if (members.length > 1 || size.requiredSize > 1 || seatsOf(size) === 2) return null;
+  if (members.length > 1 || size.requiredSize > 1 || desiredSizeOf(size) === 2) return null;
   // The third node may be trying to join at the same time, and is then briefly not a spare.
   const isThird = (peer: Peer) =>
     peer.liveness === 'alive' &&

@@ -9,7 +9,8 @@ import type { ClusterEvidence } from './evidence.ts';
 import { hasDataOfDepartedMember, isMeantFor } from './size.ts';
 
 /** The facts that show what a cluster gains by a removal. */
-export type Seats = ClusterDesiredState & Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>;
+export type MembershipView = ClusterDesiredState &
+  Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>;
 
 /**
  * S11: a dead member may return with its data, and quorum may need it by then. So it is removed
@@ -19,7 +20,7 @@ export type Seats = ClusterDesiredState & Pick<ClusterEvidence, 'members' | 'sta
 export function refuseUselessRemoval(
   member: Member,
   gone: number,
-  seats: Seats,
+  seats: MembershipView,
 ): Required<Refusal> | null {
   const voters = votersOf(seats.members).length;
   if (quorumOf(voters - gone) < quorumOf(voters)) return null;
@@ -41,13 +42,13 @@ export function refuseUselessRemoval(
 }
 
 /** Tells whether a peer is waiting to join the cluster, and could replace this member. */
-function canReplace(peer: Peer, member: Member, seats: Seats): boolean {
+function canReplace(peer: Peer, member: Member, seats: MembershipView): boolean {
   const others = seats.members.filter((one) => one !== member);
   // A copy of this member's disk waits for an operator, but joins once the member is removed.
   const isReady = !peer.needsOperator || peer.mayBeCopy === true;
-  const isSeeking = peer.liveness === 'alive' && peer.status === 'surveying';
+  const wantsToJoin = peer.liveness === 'alive' && peer.status === 'surveying';
   return (
-    isSeeking &&
+    wantsToJoin &&
     isReady &&
     peer.data !== 'unknown' &&
     (isMeantFor(peer, seats) || peer.lostMember === member.id) &&
@@ -63,7 +64,7 @@ function canReplace(peer: Peer, member: Member, seats: Seats): boolean {
  */
 function hasIncompatiblePinnedVersion(
   { etcdIsNamed, etcdVersion }: Peer,
-  { statuses }: Seats,
+  { statuses }: MembershipView,
 ): boolean {
   const members = Object.values(statuses).map(({ version }) => version);
   const cluster = clusterVersionOf(members);

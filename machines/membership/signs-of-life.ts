@@ -2,19 +2,19 @@ import type { Member, MemberId, Peer, RaftProgress } from '../facts.ts';
 import { healthyVoters, isListedAt, runsWithQuorum, votersOf } from '../quorum.ts';
 import type { ClusterEvidence, RaftProgressPair } from './evidence.ts';
 
-type Sight = Pick<ClusterEvidence, 'members' | 'peers'>;
+type MemberView = Pick<ClusterEvidence, 'members' | 'peers'>;
 
 /** The first kind of evidence: gossip shows a live node that is, or may be, the member's. */
-export function aliveInGossip(member: Member, sight: Sight): boolean {
-  const node = nodeOf(member, sight);
-  return node !== undefined && !isNewcomerAt(member, node);
+export function aliveInGossip(member: Member, view: MemberView): boolean {
+  const node = nodeOf(member, view);
+  return node !== undefined && !isNewNodeAt(member, node);
 }
 
 /**
  * Tells whether a node is an empty machine with another name that has taken over the member's
  * address, and is waiting for the member to be removed.
  */
-function isNewcomerAt(member: Member, { name, data, status }: Peer): boolean {
+function isNewNodeAt(member: Member, { name, data, status }: Peer): boolean {
   const isStarted = member.name !== '';
   return isStarted && name !== member.name && data === 'none' && status !== 'running';
 }
@@ -23,23 +23,25 @@ function isNewcomerAt(member: Member, { name, data, status }: Peer): boolean {
  * Finds a member's live node at any address, because machines change and swap addresses. A node at
  * the member's listed address also counts, unless it is known to belong to another member.
  */
-export function nodeOf(member: Member, { members, peers }: Sight): Peer | undefined {
+export function nodeOf(member: Member, { members, peers }: MemberView): Peer | undefined {
   const isOther = (peer: Peer) => members.some((one) => one !== member && hasDataOf(peer, one));
   return (
     nodeWithDataOf(member, peers) ??
-    peers.find((peer) => isLiving(peer) && isListedAt(member, peer.peerUrl) && !isOther(peer))
+    peers.find(
+      (peer) => isAliveOrSuspect(peer) && isListedAt(member, peer.peerUrl) && !isOther(peer),
+    )
   );
 }
 
 /** Returns the live node that is known to have a member's data. */
 export function nodeWithDataOf(member: Member, peers: readonly Peer[]): Peer | undefined {
-  return peers.find((peer) => isLiving(peer) && hasDataOf(peer, member));
+  return peers.find((peer) => isAliveOrSuspect(peer) && hasDataOf(peer, member));
 }
 
 /**
  * Tells whether a node counts as alive. A suspected node does, because it may still refute that.
  */
-export function isLiving({ liveness }: Pick<Peer, 'liveness'>): boolean {
+export function isAliveOrSuspect({ liveness }: Pick<Peer, 'liveness'>): boolean {
   return liveness === 'alive' || liveness === 'suspect';
 }
 
@@ -90,9 +92,9 @@ export function unreachableForAll(
 /** Tells whether the first two kinds of evidence both say that a member is gone. */
 export function isSilent(
   member: Member,
-  sight: Pick<ClusterEvidence, 'members' | 'peers' | 'statuses'>,
+  view: Pick<ClusterEvidence, 'members' | 'peers' | 'statuses'>,
 ): boolean {
-  return !aliveInGossip(member, sight) && unreachableForAll(member, sight);
+  return !aliveInGossip(member, view) && unreachableForAll(member, view);
 }
 
 /** The third kind of evidence: tells whether a member has the latest write, or is catching up. */

@@ -17,7 +17,7 @@ import { servingVoters } from './signs-of-life.ts';
 import { zoneOf } from './zones.ts';
 
 /** Returns the number of seats in the cluster: the desired size, or else the current one. */
-export function seatsOf({
+export function desiredSizeOf({
   requiredSize,
   wantedSize = requiredSize,
 }: Pick<ClusterDesiredState, 'requiredSize' | 'wantedSize'>): number {
@@ -58,15 +58,15 @@ export function isMeantFor(
 }
 
 /** A member id, or null if it is unknown. */
-type Known = { readonly id: MemberId | null };
+type MemberRef = { readonly id: MemberId | null };
 
-export function isToLeave({ id }: Known, { leaving = [] }: ClusterDesiredState): boolean {
+export function isToLeave({ id }: MemberRef, { leaving = [] }: ClusterDesiredState): boolean {
   return leaving.some((one) => one.id === id);
 }
 
 /** Tells whether a member was asked to leave, and its node must stand by until it may return. */
 export function mustStandByAfterLeaving(
-  { id }: Known,
+  { id }: MemberRef,
   { leaving = [] }: ClusterDesiredState,
 ): boolean {
   return leaving.some((one) => one.id === id && !one.mayReturn);
@@ -76,12 +76,12 @@ export function mustStandByAfterLeaving(
  * Tells whether a removed member is known to have left at an operator's request. Either it was
  * asked to leave, or the cluster had more members than its desired size.
  */
-export function leftByOrder(
-  member: Known,
+export function leftOnRequest(
+  member: MemberRef,
   size: ClusterDesiredState,
   membersBefore: number = size.requiredSize,
 ): boolean {
-  return membersBefore > seatsOf(size) || isToLeave(member, size);
+  return membersBefore > desiredSizeOf(size) || isToLeave(member, size);
 }
 
 /**
@@ -107,16 +107,16 @@ export type ResizeFacts = ClusterDesiredState &
  * until every seat is filled, so that two such members are never gone at once. A member that leaves
  * on exit goes only while its node is stopping.
  */
-function mayLeaveNow(member: Member, sight: ResizeFacts): boolean {
-  const { members, peers, leaving = [] } = sight;
-  const order = leaving.find(({ id }) => id === member.id);
-  if (order?.isEnding) {
+function mayLeaveNow(member: Member, facts: ResizeFacts): boolean {
+  const { members, peers, leaving = [] } = facts;
+  const request = leaving.find(({ id }) => id === member.id);
+  if (request?.isEnding) {
     const node = peers.find((peer) => isNodeOfMember(peer, member));
     // Being unreachable is not enough, because its e2d may have crashed while etcd still serves
     // (S16).
     return node?.liveness === 'left' || (node?.liveness === 'alive' && node.status === 'stopping');
   }
-  return order !== undefined && (!order.mayReturn || members.length >= seatsOf(sight));
+  return request !== undefined && (!request.mayReturn || members.length >= desiredSizeOf(facts));
 }
 
 /**
@@ -125,21 +125,21 @@ function mayLeaveNow(member: Member, sight: ResizeFacts): boolean {
  * if it was asked to. When the cluster shrinks, a learner leaves first because it would block other
  * changes (S13), and then a member that does not serve.
  */
-export function departingMember(sight: ResizeFacts): Member | undefined {
-  const { members, wantedSize, leaving } = sight;
+export function departingMember(facts: ResizeFacts): Member | undefined {
+  const { members, wantedSize, leaving } = facts;
   // This runs at every step of the chart, and almost always nothing is requested.
   if (wantedSize === undefined && leaving === undefined) return undefined;
   const [learner] = learnersOf(members);
-  const serving = servingVoters(sight);
+  const serving = servingVoters(facts);
   const unhealthy = votersOf(members).filter((member) => !serving.includes(member));
   if (wantedSize !== undefined && members.length > wantedSize) {
-    return learner ?? unhealthy[0] ?? departureOrder(sight)[0];
+    return learner ?? unhealthy[0] ?? departureOrder(facts)[0];
   }
-  if (members.length === 1 || (learner !== undefined && !mayLeaveNow(learner, sight))) {
+  if (members.length === 1 || (learner !== undefined && !mayLeaveNow(learner, facts))) {
     return undefined;
   }
-  const candidates = learner ? [learner] : unhealthy.length > 0 ? unhealthy : departureOrder(sight);
-  return candidates.find((member) => mayLeaveNow(member, sight));
+  const candidates = learner ? [learner] : unhealthy.length > 0 ? unhealthy : departureOrder(facts);
+  return candidates.find((member) => mayLeaveNow(member, facts));
 }
 
 /**
@@ -148,24 +148,24 @@ export function departingMember(sight: ResizeFacts): Member | undefined {
  * the ones that lag far behind. Every node chooses the same member, regardless of concurrent
  * writes.
  */
-function departureOrder(sight: ResizeFacts): readonly Member[] {
-  const { members, statuses, peers, places = peers } = sight;
+function departureOrder(facts: ResizeFacts): readonly Member[] {
+  const { members, statuses, peers, places = peers } = facts;
   const zones = votersOf(members).map((voter) => zoneOf(voter, places));
-  const neighbours = (member: Member) => {
+  const membersInZone = (member: Member) => {
     const zone = zoneOf(member, places);
     return zone === undefined ? 0 : zones.filter((one) => one === zone).length;
   };
   const committed = committedIndex(statuses) ?? 0;
   const isFarBehind = ({ id }: Member) =>
     Number(committed - (statuses[id]?.raftAppliedIndex ?? 0) > usualLagEntries);
-  const mayLeave = (member: Member) => Number(mayLeaveNow(member, sight));
+  const mayLeave = (member: Member) => Number(mayLeaveNow(member, facts));
   const leaderId = leaderStatus(statuses)?.memberId;
-  return servingVoters(sight)
+  return servingVoters(facts)
     .filter(({ id }) => leaderId !== undefined && id !== leaderId)
     .toSorted(
       (a, b) =>
         mayLeave(b) - mayLeave(a) ||
-        neighbours(b) - neighbours(a) ||
+        membersInZone(b) - membersInZone(a) ||
         isFarBehind(b) - isFarBehind(a) ||
         (a.id < b.id ? -1 : 1),
     );
@@ -176,12 +176,14 @@ function departureOrder(sight: ResizeFacts): readonly Member[] {
  * healthy, and one that stays must be reachable. A voter that is also leaving would only hand it
  * back.
  */
-export function leaderIsToLeave(sight: ResizeFacts): boolean {
-  const { members, statuses } = sight;
+export function leaderIsToLeave(facts: ResizeFacts): boolean {
+  const { members, statuses } = facts;
   const leader = members.find(({ id }) => id === leaderStatus(statuses)?.memberId);
-  if (leader === undefined || !mayLeaveNow(leader, sight)) return false;
-  const isWell = servingVoters(sight).length === members.length;
-  return isWell && members.some((one) => !isToLeave(one, sight) && statuses[one.id] !== undefined);
+  if (leader === undefined || !mayLeaveNow(leader, facts)) return false;
+  const areAllServing = servingVoters(facts).length === members.length;
+  return (
+    areAllServing && members.some((one) => !isToLeave(one, facts) && statuses[one.id] !== undefined)
+  );
 }
 
 /**

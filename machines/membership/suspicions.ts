@@ -2,7 +2,7 @@ import type { Member, MemberId, MemberStatus, Peer } from '../facts.ts';
 import { learnersOf } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import type { MembershipChange, MembershipPolicy, RaftProgressPair } from './evidence.ts';
-import { refuseUselessRemoval, type Seats } from './refuse-vain-removal.ts';
+import { type MembershipView, refuseUselessRemoval } from './refuse-vain-removal.ts';
 import { hasAdvanced, isSilent } from './signs-of-life.ts';
 
 /**
@@ -33,16 +33,16 @@ export function updateSuspicions(
   facts: SuspicionFacts,
 ): readonly Suspicion[] {
   return facts.members.flatMap((member) => {
-    const ground = groundAgainst(member, facts);
+    const ground = suspicionReason(member, facts);
     if (ground === null) return [];
     const before = previous.find((one) => one.memberId === member.id && one.ground === ground);
-    const held = before !== undefined && facts.atMs - before.lastMs <= facts.maxGapMs;
-    const sinceMs = held ? before.sinceMs : facts.atMs;
+    const isContinuous = before !== undefined && facts.atMs - before.lastMs <= facts.maxGapMs;
+    const sinceMs = isContinuous ? before.sinceMs : facts.atMs;
     return [{ memberId: member.id, ground, sinceMs, lastMs: facts.atMs }];
   });
 }
 
-function groundAgainst(member: Member, facts: SuspicionFacts): Suspicion['ground'] | null {
+function suspicionReason(member: Member, facts: SuspicionFacts): Suspicion['ground'] | null {
   if (member.id === facts.ownMemberId) return null;
   if (member.learner) return 'staleLearner';
   if (facts.raft !== null && hasAdvanced(member.id, facts.raft)) return null;
@@ -51,22 +51,26 @@ function groundAgainst(member: Member, facts: SuspicionFacts): Suspicion['ground
 
 /**
  * Returns the next removal whose timeout has expired, or null. While there is a learner, no voter
- * may be removed (S13), so only the learner can be due. If the removal of `heldBack` was refused or
+ * may be removed (S13), so only the learner can be due. If the removal of `lastRefusedId` was refused or
  * failed, the other members are tried first.
  */
 export function dueRemoval(
   suspicions: readonly Suspicion[],
   policy: MembershipPolicy,
-  seats: Seats,
-  heldBack: MemberId | null = null,
+  view: MembershipView,
+  lastRefusedId: MemberId | null = null,
 ): MembershipChange | null {
-  const kept = keptMember(suspicions, policy, seats);
-  const ripe = suspicions.filter(
+  const kept = keptMember(suspicions, policy, view);
+  const expired = suspicions.filter(
     (one) => hasSuspicionExpired(one, policy) && one.memberId !== kept?.memberId,
   );
-  const [learner] = learnersOf(seats.members);
-  const free = ripe.filter(({ memberId }) => learner === undefined || memberId === learner.id);
-  const due = free[free.findIndex(({ memberId }) => memberId === heldBack) + 1] ?? free[0];
+  const [learner] = learnersOf(view.members);
+  const removable = expired.filter(
+    ({ memberId }) => learner === undefined || memberId === learner.id,
+  );
+  const due =
+    removable[removable.findIndex(({ memberId }) => memberId === lastRefusedId) + 1] ??
+    removable[0];
   if (!due) return null;
   const heldMs = due.lastMs - due.sinceMs;
   return { kind: 'remove', memberId: due.memberId, ground: { kind: due.ground, heldMs } };
@@ -85,13 +89,13 @@ export interface KeptMember {
 export function keptMember(
   suspicions: readonly Suspicion[],
   policy: MembershipPolicy,
-  seats: Seats,
+  view: MembershipView,
 ): KeptMember | null {
   const gone = suspicions.filter(
     (one) => one.ground === 'gone' && hasSuspicionExpired(one, policy),
   );
-  const member = seats.members.find(({ id }) => id === gone[0]?.memberId);
-  const refusal = member ? refuseUselessRemoval(member, gone.length, seats) : null;
+  const member = view.members.find(({ id }) => id === gone[0]?.memberId);
+  const refusal = member ? refuseUselessRemoval(member, gone.length, view) : null;
   return member && refusal ? { memberId: member.id, refusal } : null;
 }
 

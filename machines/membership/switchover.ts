@@ -1,7 +1,7 @@
 import type { Member, MemberId, MemberStatus, MembersObservation } from '../facts.ts';
 import { committedIndex, memberName, quorumOf, usualLagEntries, votersOf } from '../quorum.ts';
 
-type Sight = Pick<MembersObservation, 'members' | 'statuses'>;
+type MemberView = Pick<MembersObservation, 'members' | 'statuses'>;
 
 /**
  * The decision on an operator's request to transfer leadership, from the current member statuses.
@@ -30,41 +30,47 @@ export interface SwitchoverRefusal {
  * Decides which voter should become the leader: the one named by `wanted` or, if that is null, the
  * healthy voter with the most advanced log.
  */
-export function decideSwitchover(sight: Sight, wanted: string | null): SwitchoverDecision {
-  const { members, statuses } = sight;
-  const leaderId = followedLeader(sight);
+export function decideSwitchover(
+  view: MemberView,
+  requestedName: string | null,
+): SwitchoverDecision {
+  const { members, statuses } = view;
+  const leaderId = followedLeader(view);
   const leader = members.find(({ id }) => id === leaderId);
-  if (leader === undefined) return withoutQuorum(sight);
+  if (leader === undefined) return withoutQuorum(view);
   const to =
-    wanted === null
-      ? chooseNextLeader(sight, leader.id)
-      : members.find(({ name }) => name === wanted);
-  if (to === undefined) return wanted === null ? onlyVoter(leader) : unknownMember(wanted, sight);
+    requestedName === null
+      ? chooseNextLeader(view, leader.id)
+      : members.find(({ name }) => name === requestedName);
+  if (to === undefined)
+    return requestedName === null ? onlyVoter(leader) : unknownMember(requestedName, view);
   if (to.id === leader.id) return { kind: 'leadsAlready', leader };
   return (
-    refuseNextLeader(to, leader, sight) ??
-    (statuses[leader.id] === undefined ? leaderSilent(leader) : { kind: 'handOver', leader, to })
+    refuseNextLeader(to, leader, view) ??
+    (statuses[leader.id] === undefined
+      ? leaderUnreachable(leader)
+      : { kind: 'handOver', leader, to })
   );
 }
 
 /**
  * Returns the healthy follower of this leader that has the most advanced log, ignoring those in
- * `passedBy`. Returns undefined if there is none.
+ * `excludedIds`. Returns undefined if there is none.
  */
 export function chooseNextLeader(
-  { members, statuses }: Sight,
+  { members, statuses }: MemberView,
   leaderId: MemberId,
-  passedBy: readonly MemberId[] = [],
+  excludedIds: readonly MemberId[] = [],
 ): Member | undefined {
-  const reached = ({ id }: Member) => statuses[id]?.raftAppliedIndex ?? 0;
+  const appliedIndex = ({ id }: Member) => statuses[id]?.raftAppliedIndex ?? 0;
   return votersOf(members)
     .filter(({ id }) => id !== leaderId && statuses[id]?.leaderId === leaderId)
-    .filter(({ id }) => !passedBy.includes(id))
-    .toSorted((a, b) => reached(b) - reached(a))[0];
+    .filter(({ id }) => !excludedIds.includes(id))
+    .toSorted((a, b) => appliedIndex(b) - appliedIndex(a))[0];
 }
 
 /** Returns the leader that a majority of the voters report, or null. */
-export function followedLeader({ members, statuses }: Sight): MemberId | null {
+export function followedLeader({ members, statuses }: MemberView): MemberId | null {
   const voters = votersOf(members);
   const followed = voters.flatMap(({ id }) => statuses[id]?.leaderId ?? []);
   const isMajority = (leaderId: MemberId) =>
@@ -72,7 +78,7 @@ export function followedLeader({ members, statuses }: Sight): MemberId | null {
   return followed.find(isMajority) ?? null;
 }
 
-function refuseNextLeader(to: Member, leader: Member, sight: Sight): SwitchoverRefusal | null {
+function refuseNextLeader(to: Member, leader: Member, view: MemberView): SwitchoverRefusal | null {
   const name = memberName(to);
   if (to.learner) {
     return refused('learner', {
@@ -80,7 +86,7 @@ function refuseNextLeader(to: Member, leader: Member, sight: Sight): SwitchoverR
       remedy: 'Choose a voter, or wait until e2d has promoted this learner.',
     });
   }
-  const status = sight.statuses[to.id];
+  const status = view.statuses[to.id];
   if (status?.leaderId !== leader.id) {
     return refused('unhealthy', {
       sentence:
@@ -89,10 +95,10 @@ function refuseNextLeader(to: Member, leader: Member, sight: Sight): SwitchoverR
       remedy: 'Run "e2d status" to see why, or omit --to to let e2d choose a healthy voter.',
     });
   }
-  const behind = (committedIndex(sight.statuses) ?? 0) - status.raftAppliedIndex;
-  if (behind <= usualLagEntries) return null;
+  const lagEntries = (committedIndex(view.statuses) ?? 0) - status.raftAppliedIndex;
+  if (lagEntries <= usualLagEntries) return null;
   return refused('lagging', {
-    sentence: `${name} is ${behind} entries behind, so writes would stall until it catches up.`,
+    sentence: `${name} is ${lagEntries} entries behind, so writes would stall until it catches up.`,
     remedy: `Try again once it is within ${usualLagEntries} entries of ${memberName(leader)}.`,
   });
 }
@@ -101,10 +107,10 @@ function describeUnhealthyVoter(status: MemberStatus | undefined, leader: Member
   return status === undefined ? 'is unreachable' : `does not follow ${memberName(leader)}`;
 }
 
-function withoutQuorum({ members, statuses }: Sight): SwitchoverRefusal {
+function withoutQuorum({ members, statuses }: MemberView): SwitchoverRefusal {
   const voters = votersOf(members);
-  const silent = voters.filter(({ id }) => statuses[id] === undefined);
-  if (voters.length - silent.length >= quorumOf(voters.length)) {
+  const unreachable = voters.filter(({ id }) => statuses[id] === undefined);
+  if (voters.length - unreachable.length >= quorumOf(voters.length)) {
     return refused('noQuorum', {
       sentence: 'The cluster has no quorum: a majority of its voters does not agree on a leader.',
       remedy: 'Try again in a few seconds. If that fails, run "e2d status" to see why.',
@@ -113,12 +119,12 @@ function withoutQuorum({ members, statuses }: Sight): SwitchoverRefusal {
   return refused('noQuorum', {
     sentence:
       `Cannot reach a quorum of the ${voters.length} voters from this machine. Unreachable: ` +
-      `${namesOf(silent)}.`,
+      `${namesOf(unreachable)}.`,
     remedy: 'Start those members, or run the command on a machine that can reach them.',
   });
 }
 
-function leaderSilent(leader: Member): SwitchoverRefusal {
+function leaderUnreachable(leader: Member): SwitchoverRefusal {
   const name = memberName(leader);
   return refused('leaderSilent', {
     sentence:
@@ -128,10 +134,10 @@ function leaderSilent(leader: Member): SwitchoverRefusal {
   });
 }
 
-function unknownMember(wanted: string, { members }: Sight): SwitchoverRefusal {
+function unknownMember(requestedName: string, { members }: MemberView): SwitchoverRefusal {
   return refused('unknownMember', {
     sentence:
-      `The cluster has no member ${JSON.stringify(wanted)}. Its members are ` +
+      `The cluster has no member ${JSON.stringify(requestedName)}. Its members are ` +
       `${namesOf(members)}.`,
     remedy: 'Choose one of them, or omit --to to let e2d choose the most up-to-date voter.',
   });

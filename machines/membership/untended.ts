@@ -1,7 +1,7 @@
 import type { MemberId } from '../facts.ts';
 import { isNodeOfMember } from '../quorum.ts';
 import type { MemberReport, PeerReport } from '../status-report.ts';
-import { isLiving } from './signs-of-life.ts';
+import { isAliveOrSuspect } from './signs-of-life.ts';
 
 /**
  * Finds the members that answer, but whose e2d is missing from gossip. They serve, but nothing
@@ -17,12 +17,12 @@ export function membersWithoutE2d({
   /** This node's etcd. */
   readonly etcd: { readonly memberId: MemberId | null };
 }): readonly MemberReport[] {
-  const here = peers.filter(isLiving);
+  const alivePeers = peers.filter(isAliveOrSuspect);
   return members.filter(
     (member) =>
       member.id !== etcd.memberId &&
       member.health === 'healthy' &&
-      !here.some((peer) => isNodeOfReportedMember(peer, member)),
+      !alivePeers.some((peer) => isNodeOfReportedMember(peer, member)),
   );
 }
 

@@ -2,10 +2,10 @@ import type { Member, Peer } from '../facts.ts';
 import { isListedAt } from '../quorum.ts';
 
 /** A node and the zone of its machine, if it reports one. */
-export type Place = Pick<Peer, 'peerUrl' | 'zone'>;
+export type NodeZone = Pick<Peer, 'peerUrl' | 'zone'>;
 
 /** Returns the zone of a member's machine, as its node reports it. */
-export function zoneOf(member: Pick<Member, 'peerUrls'>, places: readonly Place[]) {
+export function zoneOf(member: Pick<Member, 'peerUrls'>, places: readonly NodeZone[]) {
   return places.find(({ peerUrl, zone }) => zone !== undefined && isListedAt(member, peerUrl))
     ?.zone;
 }

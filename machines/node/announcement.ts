@@ -1,12 +1,12 @@
 import type { StateValue } from 'xstate';
 import { snapshotsAreOurs } from '../backup/responsibility.ts';
 import type { NodeContext } from '../context.ts';
-import { liveDataFills } from '../defrag/quota.ts';
+import { liveDataFillsQuota } from '../defrag/quota.ts';
 import type { MemberId, NodeStatus, Peer, PlanVote } from '../facts.ts';
 import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
 import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
 import { proposalOf } from '../lifecycle/plan.ts';
-import { memberMarksOf } from '../lifecycle/second-disk.ts';
+import { memberHashesOf } from '../lifecycle/second-disk.ts';
 import { crashLoopCount, recentCrashes } from '../member/crashes.ts';
 import { logFor, secondDiskSeen } from '../member/own-log.ts';
 import { ownStatus, quorumIsHeld } from '../member/status.ts';
@@ -52,7 +52,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     plan: voteOf(snapshot.context),
     ...(snapshot.context.fit === null ? {} : { fit: snapshot.context.fit }),
     ...logFor(snapshot.context),
-    ...marksFor(snapshot.context),
+    ...memberHashesFor(snapshot.context),
     ...(snapshotsFail(snapshot.context) ? { snapshotsFail: true } : {}),
     ...(snapshot.context.certificates.reading?.needsCare ? { certificatesEnd: true } : {}),
     ...(isInCrashLoop(snapshot.context) ? { etcdCrashLoops: true } : {}),
@@ -63,7 +63,7 @@ export function announcementOf(snapshot: Announced): Announcement {
       ? { wasMember: true, lostMember: data.lost.memberId }
       : {}),
     ...(snapshot.context.removedByCluster ? { wasRemoved: true } : {}),
-    ...(identity.mayBeCopy || isLeftBehind(snapshot) ? { mayBeCopy: true } : {}),
+    ...(identity.mayBeCopy || hasStaleCopy(snapshot) ? { mayBeCopy: true } : {}),
     ...(identity.withstood === undefined ? {} : { withstands: true }),
     ...announcedSettings(snapshot.context),
     ...storeOf(snapshot),
@@ -75,14 +75,14 @@ export function announcementOf(snapshot: Announced): Announcement {
     unreachable: unreachableFrom(snapshot.context),
     // An adopted etcd may be older than the binary that this node would start.
     etcdVersion: ownStatus(snapshot.context)?.version ?? etcdVersion,
-    ...(isBoundToEtcd(snapshot.context) ? { etcdIsNamed: true } : {}),
+    ...(hasPinnedEtcdVersion(snapshot.context) ? { etcdIsNamed: true } : {}),
     e2dVersion: settings.e2dVersion,
   };
 }
 
 /** True while live data fills the database, even during another attempt to free space. */
 export function needsOperator(snapshot: Announced): boolean {
-  return snapshot.hasTag('waitsForOperator') || liveDataFills(snapshot);
+  return snapshot.hasTag('waitsForOperator') || liveDataFillsQuota(snapshot);
 }
 
 /** Omitted when a plan needs the space in the gossip metadata. */
@@ -127,8 +127,8 @@ function diskSpaceOf({ probe }: NodeContext): Pick<Peer, 'diskFreeBytes'> {
   return probe?.diskFreeBytes === undefined ? {} : { diskFreeBytes: probe.diskFreeBytes };
 }
 
-function marksFor(context: NodeContext): Pick<Peer, 'memberMarks'> {
-  const memberMarks = memberMarksOf(context, context.observation?.members);
+function memberHashesFor(context: NodeContext): Pick<Peer, 'memberMarks'> {
+  const memberMarks = memberHashesOf(context, context.observation?.members);
   return memberMarks.length === 0 ? {} : { memberMarks };
 }
 
@@ -136,11 +136,11 @@ function marksFor(context: NodeContext): Pick<Peer, 'memberMarks'> {
  * This node has an older copy of the data, and does not start it (S22). The other nodes need not
  * wait for this node, whatever it is waiting for itself.
  */
-function isLeftBehind(snapshot: Announced): boolean {
+function hasStaleCopy(snapshot: Announced): boolean {
   const { context } = snapshot;
   return (
     snapshot.matches({ active: 'deciding' }) &&
-    (makesWay(context) || secondDiskSeen(context)?.isNewer === true)
+    (yieldsToCluster(context) || secondDiskSeen(context)?.isNewer === true)
   );
 }
 
@@ -148,7 +148,7 @@ function isLeftBehind(snapshot: Announced): boolean {
  * An older copy steps aside for a cluster that serves (S2). If its machine has a new address, the
  * other nodes must remove the member, because this node can only replace it from the old address.
  */
-function makesWay({ data, identity, answer }: NodeContext): boolean {
+function yieldsToCluster({ data, identity, answer }: NodeContext): boolean {
   const isOlder = data.kind === 'readable' && data.reached !== undefined;
   return isOlder && identity.movedFrom !== undefined && answer.kind === 'answers';
 }
@@ -173,8 +173,8 @@ function snapshotsFail(context: NodeContext): boolean {
 }
 
 /** The version requested for a cluster overrides the one configured on a node or a spare. */
-function isBoundToEtcd({ settings, answer, identity }: NodeContext): boolean {
-  const { settings: ordered } = (answer.kind === 'answers' ? answer.record : null) ?? identity;
-  const isOrdered = ordered?.version !== undefined && settings.etcdIsPlaced !== true;
-  return settings.etcdIsNamed === true && !isOrdered;
+function hasPinnedEtcdVersion({ settings, answer, identity }: NodeContext): boolean {
+  const { settings: requested } = (answer.kind === 'answers' ? answer.record : null) ?? identity;
+  const isRequested = requested?.version !== undefined && settings.etcdIsPlaced !== true;
+  return settings.etcdIsNamed === true && !isRequested;
 }

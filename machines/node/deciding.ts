@@ -1,10 +1,10 @@
 import type { LifecyclePath } from '../lifecycle/decision.ts';
 import { because } from '../runtime/effect-input.ts';
-import { onObserverBroken, withError, withField, withOutput } from '../runtime/params.ts';
+import { onObserverError, withError, withField, withOutput } from '../runtime/params.ts';
 import type { SupervisorContext } from './context.ts';
 import { storeIsNeeded } from './disks.ts';
-import { ownLineages, seekerOf } from './identities.ts';
-import { machinesMissed, silenceRequest } from './missing-members.ts';
+import { clusterQueryOf, ownLineages } from './identities.ts';
+import { awaitUnreachableRequest, machinesMissed } from './missing-members.ts';
 import { standByRequest, successorRequest } from './other-clusters.ts';
 import { nodeSetup } from './setup.ts';
 
@@ -70,13 +70,13 @@ export const deciding = nodeSetup.createStateConfig({
       id: 'surveyHost',
       src: 'surveyHost',
       input: ({ context }) => (context.condemned === null ? null : { isRejected: true }),
-      onError: onObserverBroken,
+      onError: onObserverError,
     },
     {
       id: 'surveyCluster',
       src: 'surveyCluster',
-      input: ({ context }) => seekerOf(context),
-      onError: onObserverBroken,
+      input: ({ context }) => clusterQueryOf(context),
+      onError: onObserverError,
     },
     {
       id: 'observeStore',
@@ -85,7 +85,7 @@ export const deciding = nodeSetup.createStateConfig({
         isNeeded: storeIsNeeded(context),
         lineages: ownLineages(context),
       }),
-      onError: onObserverBroken,
+      onError: onObserverError,
     },
   ],
   on: {
@@ -275,13 +275,13 @@ export const deciding = nodeSetup.createStateConfig({
         {
           id: 'awaitSilence',
           src: 'awaitSilence',
-          input: ({ context }) => silenceRequest(context),
+          input: ({ context }) => awaitUnreachableRequest(context),
           onDone: {
             target: 'surveying',
             actions: ['recordSilence', 'decideIfDataIsChecked'],
             meta: { rule: 'S29' },
           },
-          onError: onObserverBroken,
+          onError: onObserverError,
         },
       ],
       always: [

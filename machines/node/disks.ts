@@ -1,11 +1,11 @@
 import type { StoreReading } from '../backup/snapshot-facts.ts';
 import type { NodeContext } from '../context.ts';
-import type { HostSurvey, OwnData } from '../disk-facts.ts';
-import type { Fault } from '../facts.ts';
+import type { HostCheck, OwnData } from '../disk-facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import { withoutNeedlessRestore } from '../lifecycle/going-back.ts';
 import { firstLaunchNeverServed } from '../member/status.ts';
 import { message } from '../messages.ts';
-import type { CloudPlace } from '../probe-facts.ts';
+import type { MachinePlacement } from '../probe-facts.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import { anyData, type SupervisorFacts } from './facts.ts';
 import { beforeLaunch } from './identities.ts';
@@ -29,21 +29,21 @@ export function recordPrepared(context: SupervisorContext, prepared: Prepared): 
   };
 }
 
-export function diskIsInTrouble(_: SupervisorContext, { code }: Fault): boolean {
+export function diskIsInTrouble(_: SupervisorContext, { code }: ErrorInfo): boolean {
   return ['E2D_DISK', 'E2D_DATA_DIR'].includes(code);
 }
 
-export function recordDiskError(context: SupervisorContext, fault: Fault): SupervisorUpdate {
+export function recordDiskError(context: SupervisorContext, fault: ErrorInfo): SupervisorUpdate {
   return { fault, failedPreparations: context.failedPreparations + 1 };
 }
 
-export function recordError(_: SupervisorContext, fault: Fault): SupervisorUpdate {
+export function recordError(_: SupervisorContext, fault: ErrorInfo): SupervisorUpdate {
   return { fault };
 }
 
-export function recordDiskCheck(context: SupervisorContext, survey: HostSurvey): SupervisorUpdate {
+export function recordDiskCheck(context: SupervisorContext, survey: HostCheck): SupervisorUpdate {
   const condemned = rejectionIfDataUnchanged(context, survey);
-  const data = dataSeen(context, survey, condemned);
+  const data = observedData(context, survey, condemned);
   // This node never acknowledged a write, so the launch may be repeated (S18).
   const isUnused =
     data.kind === 'none' && (survey.abandonedStart || firstLaunchNeverServed(context));
@@ -65,7 +65,7 @@ export function recordDiskCheck(context: SupervisorContext, survey: HostSurvey):
 /** Records what the cloud provider has reported about this machine since the start. */
 export function recordPlace(
   { settings }: SupervisorContext,
-  place: CloudPlace | undefined,
+  place: MachinePlacement | undefined,
 ): SupervisorUpdate {
   if (place === undefined) return {};
   const { machineIsUnknown: _, ...known } = settings;
@@ -79,15 +79,15 @@ export function recordPlace(
  */
 function rejectionIfDataUnchanged(
   { condemned }: SupervisorContext,
-  { stamp }: HostSurvey,
+  { stamp }: HostCheck,
 ): SupervisorFacts['condemned'] {
   if (condemned === null || stamp === null) return null;
   return condemned.stamp === null || condemned.stamp === stamp ? { ...condemned, stamp } : null;
 }
 
-function dataSeen(
+function observedData(
   { adoptedPid }: SupervisorContext,
-  { data, check, checkError }: HostSurvey,
+  { data, check, checkError }: HostCheck,
   condemned: SupervisorFacts['condemned'],
 ): OwnData {
   // etcd is running on this data, so the state of the files does not matter.
@@ -121,7 +121,7 @@ export function storeIsNeeded({ data, store }: Pick<NodeContext, 'data' | 'store
   return data.kind !== 'readable' && store !== 'none';
 }
 
-export function storeNeedChanges(context: SupervisorContext, survey: HostSurvey): boolean {
+export function storeNeedChanges(context: SupervisorContext, survey: HostCheck): boolean {
   return (
     storeIsNeeded(context) !== storeIsNeeded({ ...context, ...recordDiskCheck(context, survey) })
   );
@@ -156,6 +156,6 @@ export function forgetClusterAndStore({ store }: SupervisorContext): SupervisorU
   };
 }
 
-export function placeIsKnown(_: SupervisorContext, place: CloudPlace | undefined): boolean {
+export function placeIsKnown(_: SupervisorContext, place: MachinePlacement | undefined): boolean {
   return place !== undefined;
 }

@@ -1,5 +1,5 @@
 import type { Identity } from '../facts.ts';
-import type { Seeker } from '../lifecycle/choose-cluster.ts';
+import type { ClusterQuery } from '../lifecycle/choose-cluster.ts';
 import type { Decision } from '../lifecycle/decision.ts';
 import { effect, observer } from '../runtime/declare.ts';
 import type { Prepared } from './prepared.ts';
@@ -33,5 +33,7 @@ export const nodeActors = {
   surveyHost: observer<{ readonly isRejected: true } | null>(
     'Checks this node’s disks repeatedly until a path is chosen.',
   ),
-  surveyCluster: observer<Seeker>('Probes the endpoints of other nodes for a running cluster.'),
+  surveyCluster: observer<ClusterQuery>(
+    'Probes the endpoints of other nodes for a running cluster.',
+  ),
 };

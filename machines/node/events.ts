@@ -1,16 +1,16 @@
 import type { FollowedChanges, StoreReading } from '../backup/snapshot-facts.ts';
 import type { CertificateReading } from '../certificates/facts.ts';
 import type { ControlReading } from '../control-store/control-files.ts';
-import type { HostSurvey } from '../disk-facts.ts';
+import type { HostCheck } from '../disk-facts.ts';
 import type { EtcdExitReason } from '../exit-facts.ts';
 import type {
   ClusterAnswer,
-  Fault,
+  ErrorInfo,
+  EtcdWithoutGossip,
   Member,
   MembersObservation,
   OperatorRestoreRequest,
   Peer,
-  Unheard,
 } from '../facts.ts';
 import type { GossipKeyReading } from '../gossip-key-facts.ts';
 import type { OwnProbe } from '../probe-facts.ts';
@@ -24,7 +24,7 @@ export type NodeEvent =
       readonly atMs: number;
       readonly peers: readonly Peer[];
       /** Absent if there are none, and in event logs of earlier versions. */
-      readonly unheard?: Unheard;
+      readonly unheard?: EtcdWithoutGossip;
       /**
        * A message for each `--peer-discovery` source that has failed or not answered yet, so that
        * existing nodes may be missing. Absent if all have answered, and in event logs of earlier
@@ -35,7 +35,7 @@ export type NodeEvent =
   /** The endpoints of other nodes were asked for a linearizable member list. */
   | { readonly type: 'cluster.surveyed'; readonly atMs: number; readonly answer: ClusterAnswer }
   /** This node's disks were checked, and have changed since the last check. */
-  | { readonly type: 'host.surveyed'; readonly atMs: number; readonly survey: HostSurvey }
+  | { readonly type: 'host.surveyed'; readonly atMs: number; readonly survey: HostCheck }
   /** The backup store was listed, or the listing failed. */
   | { readonly type: 'store.read'; readonly atMs: number; readonly reading: StoreReading }
   /** Changes since the latest full snapshot are ready for upload, or the change log has ended. */
@@ -57,7 +57,7 @@ export type NodeEvent =
   | {
       readonly type: 'members.unlisted';
       readonly atMs: number;
-      readonly fault: Fault;
+      readonly fault: ErrorInfo;
       /** Absent in event logs of earlier versions. The last member list then applies. */
       readonly members?: readonly Member[];
       readonly statuses: MembersObservation['statuses'];

@@ -3,12 +3,12 @@ import type { OwnData } from '../disk-facts.ts';
 import type {
   ClusterAnswer,
   ClusterId,
+  ErrorInfo,
   EtcdLaunch,
-  Fault,
+  EtcdWithoutGossip,
   Identity,
   OperatorRestoreRequest,
   Peer,
-  Unheard,
 } from '../facts.ts';
 import type { Decision, LifecyclePath } from '../lifecycle/decision.ts';
 import type { PlanStep } from '../lifecycle/plan.ts';
@@ -59,7 +59,7 @@ export interface SupervisorFacts {
   readonly peers: readonly Peer[];
   /** Nodes of unrelated clusters in gossip. Decisions ignore them (S22). */
   readonly strangers: readonly Peer[];
-  readonly unheard: Unheard;
+  readonly unheard: EtcdWithoutGossip;
   /** As in the event `gossip.changed`. */
   readonly undiscovered: readonly string[];
   readonly answer: ClusterAnswer;
@@ -76,7 +76,7 @@ export interface SupervisorFacts {
   readonly planStep: PlanStep | null;
   readonly lastChange: ChangeOutcome | null;
   /** The last error that any chart has reported, for status. */
-  readonly fault: Fault | null;
+  readonly fault: ErrorInfo | null;
 }
 
 /** The data of an etcd that is running or about to start. etcd itself reports whose data it is. */

@@ -2,7 +2,7 @@ import { desiredStateIn } from '../cluster-orders.ts';
 import type { ClusterView, NodeContext } from '../context.ts';
 import type { ClusterRecord, Identity } from '../facts.ts';
 import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
-import type { Seeker } from '../lifecycle/choose-cluster.ts';
+import type { ClusterQuery } from '../lifecycle/choose-cluster.ts';
 import { isBoundByRollback } from '../lifecycle/going-back.ts';
 import { ownStatus } from '../member/status.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
@@ -26,7 +26,7 @@ export function formerMembersIn({
  * node is at its listed address and is not a copy, so it drops what it remembered about other
  * clusters and about a requested size.
  */
-export function ofLineage(identity: Identity, record: ClusterRecord | null): Identity {
+export function withClusterRecord(identity: Identity, record: ClusterRecord | null): Identity {
   const { nodeId, name, peerUrl, memberId, clusterId, plan } = identity;
   const { formerMembers, calledOff, withstood } = identity;
   const { parent, ancestors, requiredSize = identity.requiredSize } = record ?? {};
@@ -55,7 +55,7 @@ export function ofLineage(identity: Identity, record: ClusterRecord | null): Ide
  * recorded a lineage has that of its plan. A manual restore can be repeated, so it counts as a
  * copy.
  */
-export function lineageHere({ identity, data }: Pick<NodeContext, 'identity' | 'data'>) {
+export function localLineage({ identity, data }: Pick<NodeContext, 'identity' | 'data'>) {
   const isCopy = identity.plan?.plan.snapshot?.isByHand === true;
   const hasData = data.kind === 'readable' || data.kind === 'unreadable';
   return hasData && !isCopy ? lineageOfNode(identity) : identity.lineage;
@@ -64,7 +64,7 @@ export function lineageHere({ identity, data }: Pick<NodeContext, 'identity' | '
 /** Returns the identity to store for a cluster that is known only by its plan. */
 export function identityOfPlan(context: Pick<NodeContext, 'identity' | 'data'>): Identity {
   const { identity, data } = context;
-  const lineage = lineageHere(context);
+  const lineage = localLineage(context);
   if (identity.lineage !== null || lineage === null) return identity;
   const owner = data.kind === 'readable' ? data.member : null;
   return { ...identity, ...owner, lineage, plan: null };
@@ -98,7 +98,7 @@ export function beforeLaunch(identity: Identity): Identity {
     : identity;
 }
 
-export function takenBackRequest({
+export function undoLaunchRequest({
   identity,
 }: Pick<NodeContext, 'identity'>): EffectInput<'writeIdentity'> {
   return {
@@ -114,11 +114,11 @@ export function ownLineages({ identity }: Pick<NodeContext, 'identity'>): readon
 }
 
 /** Returns the facts that identify this node's cluster among several (S22). */
-export function seekerOf({
+export function clusterQueryOf({
   identity,
   successor,
-}: Pick<NodeContext, 'identity' | 'successor'>): Seeker {
+}: Pick<NodeContext, 'identity' | 'successor'>): ClusterQuery {
   const { clusterId, peerUrl, requiredSize } = identity;
-  const seeker = { ...descentOf(identity), clusterId, peerUrl, requiredSize };
-  return successor === null ? seeker : { ...seeker, successor };
+  const query = { ...descentOf(identity), clusterId, peerUrl, requiredSize };
+  return successor === null ? query : { ...query, successor };
 }

@@ -2,7 +2,7 @@ import { spawnChild, stopChild } from 'xstate';
 import type { Chart } from '../runtime/chart-setup.ts';
 import { because } from '../runtime/effect-input.ts';
 import {
-  onObserverBroken,
+  onObserverError,
   supervise,
   withData,
   withError,
@@ -155,15 +155,15 @@ const machine = nodeSetup.createMachine({
       description: 'Takes part in gossip, chooses a path, and runs etcd.',
       initial: 'deciding',
       invoke: [
-        { id: 'observePeers', src: 'observePeers', input: null, onError: onObserverBroken },
-        { id: 'observeLoop', src: 'observeLoop', input: null, onError: onObserverBroken },
+        { id: 'observePeers', src: 'observePeers', input: null, onError: onObserverError },
+        { id: 'observeLoop', src: 'observeLoop', input: null, onError: onObserverError },
         {
           id: 'expireMovedAside',
           src: 'expireMovedAside',
           input: because('S3', 'data that was moved aside must not fill up the disk'),
           // The effect runs for as long as the node is active.
           onDone: { actions: [] },
-          onError: onObserverBroken,
+          onError: onObserverError,
         },
       ],
       on: {

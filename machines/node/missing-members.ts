@@ -1,5 +1,5 @@
 import type { NodeContext } from '../context.ts';
-import { silentSince, takeoverOf } from '../lifecycle/clean-shutdown.ts';
+import { takeoverOf, unreachableSinceKey } from '../lifecycle/clean-shutdown.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
@@ -19,8 +19,8 @@ export function machinesMissed({ decision }: Pick<NodeContext, 'decision'>): rea
 }
 
 export function missingMembersCanBePresumedLost(context: SupervisorContext): boolean {
-  const canBe = presumptionIsAllowed(context) || machinesMissed(context).length > 0;
-  return membersMissed(context) !== null && canBe;
+  const isPossible = presumptionIsAllowed(context) || machinesMissed(context).length > 0;
+  return membersMissed(context) !== null && isPossible;
 }
 
 export function presumptionIsAllowed({ settings }: SupervisorContext): boolean {
@@ -52,7 +52,7 @@ export function shutdownIsNoLongerRecorded(context: SupervisorContext): boolean 
   return !shutdownIsRecorded(context);
 }
 
-export function silenceRequest(context: SupervisorContext): EffectInput<'awaitSilence'> {
+export function awaitUnreachableRequest(context: SupervisorContext): EffectInput<'awaitSilence'> {
   return {
     members: formerMembersIn(context).formerMembers ?? [],
     forMs: context.settings.policy.healthCheckTimeoutMs,
@@ -64,7 +64,9 @@ export function recordSilence({
   membersMissed: missed,
   storeOrigin,
 }: SupervisorContext): SupervisorUpdate {
-  return { membersPresumedLost: silentSince(missed ?? '', storeOrigin?.shutdown?.number ?? 0) };
+  return {
+    membersPresumedLost: unreachableSinceKey(missed ?? '', storeOrigin?.shutdown?.number ?? 0),
+  };
 }
 
 export function shutdownCheckIsPending(_: SupervisorContext, { shutdownCheck }: Prepared): boolean {

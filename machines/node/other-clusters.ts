@@ -97,20 +97,20 @@ export function successorRequest(context: SupervisorContext): EffectInput<'write
 }
 
 export function recordSuccessor(_: SupervisorContext, answer: ClusterAnswer): SupervisorUpdate {
-  const heir = answer.kind === 'silent' ? answer.heir : answer;
-  return { successor: heir && 'clusterId' in heir ? heir.clusterId : null };
+  const replacement = answer.kind === 'silent' ? answer.heir : answer;
+  return { successor: replacement && 'clusterId' in replacement ? replacement.clusterId : null };
 }
 
 /** If a member has two disks, etcd is killed at once, before the two can elect each other (S22). */
-export function yieldRequest(context: SupervisorContext): EffectInput<'stopEtcd'> {
+export function stepDownRequest(context: SupervisorContext): EffectInput<'stopEtcd'> {
   const { successor, identity, settings } = context;
   if (takeoverOf(context) !== null) {
-    const sentence = 'new machines took over this cluster after it shut down';
-    return { graceMs: settings.stopGraceMs, ...because('S29', sentence) };
+    const reason = 'new machines took over this cluster after it shut down';
+    return { graceMs: settings.stopGraceMs, ...because('S29', reason) };
   }
   if (successor === null) {
-    const sentence = 'the data of one member is on two machines, and the older copy must not vote';
-    return { graceMs: 0, ...because('S22', sentence) };
+    const reason = 'the data of one member is on two machines, and the older copy must not vote';
+    return { graceMs: 0, ...because('S22', reason) };
   }
   return {
     graceMs: settings.stopGraceMs,

@@ -5,7 +5,7 @@ import { type Messages, message } from '../messages.ts';
 import { memberAt } from '../quorum.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import { anyData } from './facts.ts';
-import { ofLineage } from './identities.ts';
+import { withClusterRecord } from './identities.ts';
 import { withClusterFacts } from './peers.ts';
 
 /**
@@ -15,11 +15,11 @@ import { withClusterFacts } from './peers.ts';
 export function recordIdentity(context: SupervisorContext, identity: Identity): SupervisorUpdate {
   const { identity: before, proposals } = context;
   const isNewPlan = before.plan === null && identity.plan?.plan.coordinator === identity.nodeId;
-  const isCalledOff = context.order?.kind === 'callOff' && identity.plan === null;
+  const isCancelled = context.order?.kind === 'callOff' && identity.plan === null;
   return {
     ...withClusterFacts(context, { identity }),
     proposals: isNewPlan ? proposals + 1 : proposals,
-    ...(isCalledOff && { order: null }),
+    ...(isCancelled && { order: null }),
   };
 }
 
@@ -28,11 +28,11 @@ export function applyClusterRecord(
   record: ClusterRecord,
 ): SupervisorUpdate {
   const { movedFrom, wantedSettings } = context.identity;
-  const identity = ofLineage(context.identity, record);
-  const isNews = JSON.stringify(wantedSettings) !== JSON.stringify(identity.wantedSettings);
+  const identity = withClusterRecord(context.identity, record);
+  const hasNewSettings = JSON.stringify(wantedSettings) !== JSON.stringify(identity.wantedSettings);
   return {
     identity: movedFrom && isMisplaced(context) ? { ...identity, movedFrom } : identity,
-    send: isNews ? [message('settings.requested')] : [],
+    send: hasNewSettings ? [message('settings.requested')] : [],
   };
 }
 
@@ -40,7 +40,7 @@ export function recordChangeOutcome(
   context: SupervisorContext,
   outcome: ChangeOutcome,
 ): SupervisorUpdate {
-  const identity = outcome.kind === 'done' ? context.identity : whereListed(context);
+  const identity = outcome.kind === 'done' ? context.identity : withListingCluster(context);
   return { lastChange: outcome, identity };
 }
 
@@ -49,7 +49,7 @@ export function recordChangeOutcome(
  * The member may be removed by now, and nothing else would distinguish this node from one of
  * another cluster.
  */
-function whereListed({ identity, answer }: SupervisorContext): Identity {
+function withListingCluster({ identity, answer }: SupervisorContext): Identity {
   if (identity.clusterId !== null || answer.kind !== 'answers') return identity;
   const { clusterId, members, record } = answer;
   const isListed = memberAt(members, identity.peerUrl) !== undefined;
@@ -62,17 +62,17 @@ export function becomeLearner(
 ): SupervisorUpdate {
   const record = answer.kind === 'answers' ? answer.record : null;
   return {
-    launch: launchAmong(members, identity),
-    identity: { ...ofLineage(identity, record), memberId, clusterId, plan: null },
+    launch: joinLaunch(members, identity),
+    identity: { ...withClusterRecord(identity, record), memberId, clusterId, plan: null },
   };
 }
 
 /** Resumes an admission whose etcd has not started yet, with the current member list. */
 export function resumeAdmission({ answer, identity }: SupervisorContext): SupervisorUpdate {
-  return answer.kind === 'answers' ? { launch: launchAmong(answer.members, identity) } : {};
+  return answer.kind === 'answers' ? { launch: joinLaunch(answer.members, identity) } : {};
 }
 
-function launchAmong(
+function joinLaunch(
   members: Extract<ChangeOutcome, { kind: 'done' }>['members'],
   identity: Identity,
 ): EtcdLaunch {

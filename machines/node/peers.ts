@@ -1,9 +1,9 @@
 import type { NodeContext } from '../context.ts';
-import type { ClusterAnswer, Peer, Unheard } from '../facts.ts';
+import type { ClusterAnswer, EtcdWithoutGossip, Peer } from '../facts.ts';
 import type { GossipKeyReading } from '../gossip-key-facts.ts';
 import { withNewerDesiredState } from '../lifecycle/cluster-record.ts';
 import { lostMemberOf } from '../lifecycle/lifecycle-facts.ts';
-import { belongingOf, isStranger } from '../lifecycle/strangers.ts';
+import { affiliationOf, isStranger } from '../lifecycle/strangers.ts';
 import { type Message, message } from '../messages.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
@@ -14,11 +14,11 @@ export function recordPeers(
   { identity, answer, data }: Pick<NodeContext, 'identity' | 'answer' | 'data'>,
   seen: {
     readonly peers: readonly Peer[];
-    readonly unheard?: Unheard | undefined;
+    readonly unheard?: EtcdWithoutGossip | undefined;
     readonly undiscovered?: readonly string[] | undefined;
   },
 ): SupervisorUpdate {
-  const own = belongingOf({ identity, answer });
+  const own = affiliationOf({ identity, answer });
   const lost = lostMemberOf(data)?.clusterId;
   const isOther = (peer: Peer) => isStranger(peer, own) && peer.clusterId !== lost;
   return {

@@ -1,6 +1,6 @@
 import type { StoreFact } from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
-import type { Identity, Peer, Unheard } from '../facts.ts';
+import type { EtcdWithoutGossip, Identity, Peer } from '../facts.ts';
 import type { FailedSettings } from '../rolling-restart/fallback.ts';
 import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { TlsListing } from '../tls-migration/listing.ts';
@@ -9,13 +9,13 @@ import type { TlsListing } from '../tls-migration/listing.ts';
 export interface Prepared {
   readonly identity: Identity;
   readonly data: OwnData;
-  /** As in `HostSurvey`. */
+  /** As in `HostCheck`. */
   readonly occupied?: string;
   readonly adoptedPid: number | null;
   /** The peers found so far. Absent in event logs of earlier versions. */
   readonly peers?: readonly Peer[];
   /** As in the event `gossip.changed`. */
-  readonly unheard?: Unheard;
+  readonly unheard?: EtcdWithoutGossip;
   readonly undiscovered?: readonly string[];
   /** Absent if no etcd was adopted, or if its flags are current. */
   readonly outdatedFlags?: string;

@@ -1,4 +1,4 @@
-import type { Fault, OperatorRestoreRequest } from '../facts.ts';
+import type { ErrorInfo, OperatorRestoreRequest } from '../facts.ts';
 import { message } from '../messages.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import { anyData } from './facts.ts';
@@ -28,8 +28,8 @@ export function withdrawRequest({ order }: SupervisorContext): SupervisorUpdate 
  */
 export function finishRequest(context: SupervisorContext): SupervisorUpdate {
   const { order, fault } = context;
-  const isUnfit = order?.snapshotId !== null && fault?.code.startsWith('E2D_SNAPSHOT');
-  return order?.kind === 'approve' && !isUnfit ? {} : withdrawRequest(context);
+  const isSnapshotUnusable = order?.snapshotId !== null && fault?.code.startsWith('E2D_SNAPSHOT');
+  return order?.kind === 'approve' && !isSnapshotUnusable ? {} : withdrawRequest(context);
 }
 
 /** A cluster without quorum accepts no writes, so a late restore cannot discard any. */
@@ -45,7 +45,10 @@ export function callOffPlan({ identity: { lineage } }: SupervisorContext): Super
  * The backup store is read again before the next attempt (S1). Members that answered are not lost,
  * so the wait for them starts again (S2).
  */
-export function recordRestoreFailure({ store }: SupervisorContext, fault: Fault): SupervisorUpdate {
+export function recordRestoreFailure(
+  { store }: SupervisorContext,
+  fault: ErrorInfo,
+): SupervisorUpdate {
   return {
     fault,
     ...(fault.code === 'E2D_DATA_AT_STAKE' && { membersPresumedLost: null }),

@@ -1,6 +1,6 @@
 import { supervise, withData, withError, withField } from '../runtime/params.ts';
 import { whileRunning } from './children.ts';
-import { yieldRequest } from './other-clusters.ts';
+import { stepDownRequest } from './other-clusters.ts';
 import { nodeSetup } from './setup.ts';
 
 const beginRestore = [
@@ -78,7 +78,7 @@ export const yielding = nodeSetup.createStateConfig({
   invoke: {
     id: 'endReplacedEtcd',
     src: 'stopEtcd',
-    input: ({ context }) => yieldRequest(context),
+    input: ({ context }) => stepDownRequest(context),
     onDone: { target: '#node.active.deciding', actions: 'forgetEtcd', meta: { rule: 'S15' } },
     onError: {
       target: '#node.active.deciding',

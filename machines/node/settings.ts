@@ -1,12 +1,12 @@
 import type { KubernetesService } from '../k8s-endpoints/facts.ts';
 import type { MembershipPolicy } from '../membership/evidence.ts';
-import type { CloudPlace } from '../probe-facts.ts';
+import type { MachinePlacement } from '../probe-facts.ts';
 
 /**
  * The settings of a node, including random values drawn at startup. They never change, except for
  * the cloud location, which may become known later.
  */
-export interface NodeSettings extends CloudPlace {
+export interface NodeSettings extends MachinePlacement {
   readonly peerUrl: string;
   /** The peer URL with both schemes. Only set during a migration from HTTP to TLS. */
   readonly peerUrls?: readonly string[];

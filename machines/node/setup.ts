@@ -222,14 +222,14 @@ const baseSetup = chartSetup({
 });
 
 /** Downloading and restoring a large database may take most of this time. */
-const orderDeadlineMs = 3_600_000;
+const requestDeadlineMs = 3_600_000;
 
 export const nodeSetup = baseSetup.extend({
   actions: {
     /** A restore request expires in any state. A new request restarts the timer. */
     startRequestDeadline: raise(
       { type: 'operator.restore.lapsed' },
-      { delay: orderDeadlineMs, id: 'orderDeadline' },
+      { delay: requestDeadlineMs, id: 'orderDeadline' },
     ),
   },
 });

@@ -1,10 +1,10 @@
 import type { NodeContext } from '../context.ts';
 import type { BootstrapPlan, EtcdLaunch, Identity } from '../facts.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
-import { believed } from '../lifecycle/going-back.ts';
+import { withoutUnconfirmedPlans } from '../lifecycle/going-back.ts';
 import { initialClusterOf, type PlanStep, planStep } from '../lifecycle/plan.ts';
 import { message } from '../messages.ts';
-import { formerMembersIn, ofLineage } from '../node/identities.ts';
+import { formerMembersIn, withClusterRecord } from '../node/identities.ts';
 import { settingsAfterRestore } from '../rolling-restart/next-settings.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 
@@ -35,7 +35,7 @@ export function nextPlanStep(
   const { identity, settings, proposals, order, storeContent, storeOrigin: origin } = context;
   const step = planStep({
     identity,
-    peers: believed(context),
+    peers: withoutUnconfirmedPlans(context),
     storeContent,
     origin,
     nonce: `${settings.nonce}.${proposals}`,
@@ -53,7 +53,7 @@ export function planIsLaunched({ identity }: PlanContext): boolean {
   return identity.plan?.stage === 'launched';
 }
 
-export function planPinRequest(context: PlanContext): EffectInput<'writeIdentity'> {
+export function savePlanStepRequest(context: PlanContext): EffectInput<'writeIdentity'> {
   const step = context.planStep;
   const plan = step && 'plan' in step ? step.plan : context.identity.plan?.plan;
   const [rule, kind] = plan?.snapshot
@@ -82,7 +82,10 @@ function identityAfterStep(context: PlanContext): Identity {
     case 'commit':
       return { ...identity, plan: { stage: 'committed', plan: step.plan } };
     case 'launch':
-      return { ...asNew(context, step.plan), plan: { stage: 'launched', plan: step.plan } };
+      return {
+        ...identityInNewCluster(context, step.plan),
+        plan: { stage: 'launched', plan: step.plan },
+      };
     case 'release':
       return order?.kind === 'callOff' && identity.plan?.plan.snapshot?.replaces !== undefined
         ? { ...identity, plan: null, calledOff: identity.plan.plan.id }
@@ -100,13 +103,13 @@ function shutdownToClaim({ decision, storeOrigin }: PlanContext): Pick<Identity,
 }
 
 /** A restored cluster is a new cluster, so this node keeps nothing of its old member (S5). */
-function asNew(context: PlanContext, { snapshot }: BootstrapPlan): Identity {
+function identityInNewCluster(context: PlanContext, { snapshot }: BootstrapPlan): Identity {
   const { identity, storeOrigin } = context;
   if (snapshot === undefined) return identity;
   // The new cluster's record must list its ancestors.
   const ancestors = ancestorsOf(identity);
   return {
-    ...ofLineage(identity, null),
+    ...withClusterRecord(identity, null),
     memberId: null,
     clusterId: null,
     ...settingsAfterRestore(identity.settings ?? storeOrigin?.settings, snapshot.copy),

@@ -12,9 +12,9 @@ export function launchSteps({
   wantedSettings = settings,
 }: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'>): readonly LaunchStep[] {
   const { via = [], flags, version } = wantedSettings;
-  const ahead = via.slice(via.indexOf(settings.version ?? '') + 1);
+  const remaining = via.slice(via.indexOf(settings.version ?? '') + 1);
   return [
-    ...ahead.map((stop) => ({ flags: settings.flags, version: stop })),
+    ...remaining.map((stop) => ({ flags: settings.flags, version: stop })),
     { flags, ...(version !== undefined && { version }) },
   ];
 }
@@ -31,12 +31,12 @@ export interface DataVersions {
 /** S23: blocks a version that cannot use the member's data, before the running etcd is stopped. */
 export function checkDataVersion(version: string, data: DataVersions): readonly Finding[] {
   if (data.mayDowngrade && hasDowngrade(data.ran, version)) return [];
-  const misfit = versionConflictWithData(version, versionOfData(version, data) ?? data.ran);
-  if (misfit === null) return [];
+  const conflict = versionConflictWithData(version, versionOfData(version, data) ?? data.ran);
+  if (conflict === null) return [];
   return [
     blocker(
-      `etcd ${version} cannot use this member's data: ${misfit.sentence} (S23).`,
-      `Stay on etcd ${minorOf(data.ran)}, or ${misfit.remedy}.`,
+      `etcd ${version} cannot use this member's data: ${conflict.sentence} (S23).`,
+      `Stay on etcd ${minorOf(data.ran)}, or ${conflict.remedy}.`,
     ),
   ];
 }

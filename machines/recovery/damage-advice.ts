@@ -43,7 +43,7 @@ type Node = ReportedData &
   Pick<Peer, 'lineage' | 'wasRemoved' | 'mayBeCopy' | 'wasMember'> & { readonly isOwn: boolean };
 
 /** The best way to continue with the nodes that are here. */
-interface WayOut {
+interface RecoveryOption {
   readonly reason: string;
   readonly remedy: (when?: string) => readonly Remedy[];
 }
@@ -64,8 +64,8 @@ export function adviseOnDamage(facts: DamageFacts): DamageAdvice | null {
   if (damaged.length === 0 || lacking <= 0 || facts.peers.some(runsWithQuorum)) return null;
   const cause = causeOf(damaged, size);
   const unread = isBeingChecked(facts.data) ? nodes.slice(0, 1) : unknown;
-  const way = unread.length > 0 ? null : wayOut(nodes, facts);
-  if (way === null) {
+  const option = unread.length > 0 ? null : bestRecoveryOption(nodes, facts);
+  if (option === null) {
     const subject = unread.length > 0 ? `The data on ${namesOf(unread)}` : 'The backup store';
     return { reason: `${cause}${subject} has not been read yet`, advice: null, isPermanent: false };
   }
@@ -76,9 +76,9 @@ export function adviseOnDamage(facts: DamageFacts): DamageAdvice | null {
     'Start any member that is down. It may have more data.',
   );
   const remedies =
-    members.length >= size ? way.remedy() : [start, ...way.remedy('If none can be started')];
+    members.length >= size ? option.remedy() : [start, ...option.remedy('If none can be started')];
   return {
-    reason: `${cause}${way.reason}`,
+    reason: `${cause}${option.reason}`,
     advice: adviceOf(remedies),
     isPermanent: size - nodes.length < lacking,
   };
@@ -108,10 +108,13 @@ function causeOf(damaged: readonly Node[], size: number): string {
 }
 
 /** Returns null until the backup store has been read, if the answer depends on it. */
-function wayOut(nodes: readonly Node[], { store, data }: DamageFacts): WayOut | null {
+function bestRecoveryOption(
+  nodes: readonly Node[],
+  { store, data }: DamageFacts,
+): RecoveryOption | null {
   // "e2d recover" needs the node's lineage. Intact data is never passed over for lack of one.
-  const able = nodes.filter(({ lineage, data }) => lineage !== null || data === 'readable');
-  const survivors = able.map((node) => survivorOf(node, node.isOwn));
+  const eligible = nodes.filter(({ lineage, data }) => lineage !== null || data === 'readable');
+  const survivors = eligible.map((node) => survivorOf(node, node.isOwn));
   const on = nodes.filter((node) => node.data !== 'none').map(({ name }) => name);
   const reset = (when: string) => resetNodes({ when, on });
   if (survivors.some(({ damage }) => damage === 'unchecked')) {
@@ -126,7 +129,7 @@ function wayOut(nodes: readonly Node[], { store, data }: DamageFacts): WayOut | 
     return { reason, remedy: (when) => [recoverOn(best, when)] };
   }
   if (store === 'unread') return null;
-  const [host] = able;
+  const [host] = eligible;
   if (store === 'none' || store === 'empty') return withoutBackup(survivors, reset);
   const restore = (when?: string) =>
     host === undefined
@@ -151,7 +154,7 @@ function withUnchecked(
   survivors: readonly Survivor[],
   { store, data }: Pick<DamageFacts, 'store' | 'data'>,
   reset: (when: string) => Remedy,
-): WayOut | null {
+): RecoveryOption | null {
   const unchecked = survivors.filter(({ damage }) => damage === 'unchecked');
   const best = bestOf(survivors.filter(({ damage }) => damage !== 'unchecked'));
   if (best === undefined && store === 'unread') return null;
@@ -192,7 +195,10 @@ function bestOf(survivors: readonly Survivor[]): Survivor | undefined {
   return unfathomed.find(({ status }) => status === null) ?? best;
 }
 
-function withoutBackup(survivors: readonly Survivor[], reset: (when: string) => Remedy): WayOut {
+function withoutBackup(
+  survivors: readonly Survivor[],
+  reset: (when: string) => Remedy,
+): RecoveryOption {
   const [suspect] = survivors
     .filter(({ damage }) => damage === 'unexplained')
     .toSorted((a, b) => (b.status?.revision ?? 0) - (a.status?.revision ?? 0));

@@ -87,7 +87,7 @@ export interface RankedSources {
   readonly highest: number;
 }
 
-export interface Remains {
+export interface RecoveryFacts {
   readonly survivors: readonly Survivor[];
   readonly snapshots: readonly StoredSource[];
   /** The id of the cluster that lost its quorum. */
@@ -112,45 +112,45 @@ export interface Remains {
  *
  * S1: a survivor whose revision is unknown may have the most data, so nothing is proposed.
  */
-export function rankSources(remains: Remains): RankedSources {
-  const { survivors, snapshots } = remains;
+export function rankSources(facts: RecoveryFacts): RankedSources {
+  const { survivors, snapshots } = facts;
   const all: readonly Source[] = [
     ...survivors.map((survivor) => ({ kind: 'survivor' as const, survivor })),
     ...snapshots.map((snapshot) => ({ kind: 'snapshot' as const, snapshot })),
   ];
-  const stored = lineageOfSnapshots(remains);
+  const stored = lineageOfSnapshots(facts);
   const own = snapshots.filter((one) => one.lineage === stored);
   const history = largest(own.map(({ ordinal }) => ordinal));
-  const judged = all.map((source) => ({
+  const checked = all.map((source) => ({
     source,
-    unfit: whySourceIsUnusable(source, { ...remains, stored }) ?? leftHistory(source, history),
+    unfit: whySourceIsUnusable(source, { ...facts, stored }) ?? rolledBackReason(source, history),
   }));
-  const fit = judged.filter(({ unfit }) => unfit === null);
-  const [first] = mostCompleteFirst(fit);
+  const usable = checked.filter(({ unfit }) => unfit === null);
+  const [first] = mostCompleteFirst(usable);
   const highest = first === undefined ? 0 : (revisionOf(first.source) ?? 0);
   // The files of a member that is not serving may show a lower revision than its log contains.
-  const reached = Math.max(highest, remains.reached ?? 0);
-  const known = judged.map(({ source, unfit }): RankedSource => {
-    const most = isAtRest({ source }) && !isSalvaged(source) ? highest : reached;
-    const lost = lossOf(source, { lineage: remains.lineage, highest: most });
+  const reached = Math.max(highest, facts.reached ?? 0);
+  const known = checked.map(({ source, unfit }): RankedSource => {
+    const maxRevision = isAtRest({ source }) && !isSalvaged(source) ? highest : reached;
+    const lost = lossOf(source, { lineage: facts.lineage, highest: maxRevision });
     return { source, revision: revisionOf(source), unfit, lost };
   });
   const ranked = mostCompleteFirst(known.filter(({ unfit }) => unfit === null));
-  const unfathomed = survivors.filter((one) => hasUnknownRevision(one, remains.clusterId));
+  const unfathomed = survivors.filter((one) => hasUnknownRevision(one, facts.clusterId));
   return {
     sources: [...ranked, ...known.filter(({ unfit }) => unfit !== null)],
     best: unfathomed.length === 0 ? (ranked[0] ?? null) : null,
     unfathomed,
-    lineage: remains.lineage,
+    lineage: facts.lineage,
     highest: reached,
   };
 }
 
-function mostCompleteFirst<T extends Ranked>(fit: readonly T[]): readonly T[] {
-  const byRevision = fit.toSorted(byCompleteness(rankOf));
+function mostCompleteFirst<T extends Ranked>(usable: readonly T[]): readonly T[] {
+  const byRevision = usable.toSorted(byCompleteness(rankOf));
   const lacksTerm = ({ source }: Ranked) => isSalvaged(source) && logOf(source)[0] === 0;
-  if (!fit.some(isAtRest) || fit.some(isServing) || fit.some(lacksTerm)) return byRevision;
-  const byLog = fit.toSorted(byCompleteness(rankOfLog));
+  if (!usable.some(isAtRest) || usable.some(isServing) || usable.some(lacksTerm)) return byRevision;
+  const byLog = usable.toSorted(byCompleteness(rankOfLog));
   const [head] = byLog;
   if (head === undefined) return byLog;
   // A snapshot's raft index does not count the changes that are stored after it. And a longer log
@@ -178,18 +178,19 @@ export function lossOf(
  * Returns the lineage whose snapshots are proposed. If the cluster was lost before its first
  * snapshot and no member has its data, that is the parent lineage.
  */
-function lineageOfSnapshots({ lineage, parentLineage, ...remains }: Remains): string {
-  const { survivors, snapshots, clusterId } = remains;
-  const isLeft =
+function lineageOfSnapshots({ lineage, parentLineage, ...facts }: RecoveryFacts): string {
+  const { survivors, snapshots, clusterId } = facts;
+  const hasOwnSource =
     snapshots.some((one) => one.lineage === lineage) ||
     survivors.some((one) => survivorDataProblem(one, clusterId) === null);
-  return isLeft ? lineage : (parentLineage ?? lineage);
+  return hasOwnSource ? lineage : (parentLineage ?? lineage);
 }
 
 function hasUnknownRevision(survivor: Survivor, clusterId: string | null): boolean {
   const { status, hasData, damage } = survivor;
-  const of = status === null ? survivor.clusterId : status.clusterId;
-  const isOurs = of === null || clusterId === null || of === clusterId;
+  const survivorClusterId = status === null ? survivor.clusterId : status.clusterId;
+  const isOurs =
+    survivorClusterId === null || clusterId === null || survivorClusterId === clusterId;
   const isChecked = damage !== undefined && damage !== 'unchecked';
   return hasData && isOurs && !isChecked && (status?.revision ?? null) === null;
 }
@@ -210,7 +211,7 @@ function survivorDataProblem(
 
 function whySourceIsUnusable(
   source: Source,
-  { clusterId, stored: lineage }: Remains & { readonly stored: string },
+  { clusterId, stored: lineage }: RecoveryFacts & { readonly stored: string },
 ): string | null {
   if (source.kind === 'survivor') return survivorDataProblem(source.survivor, clusterId);
   const { snapshot } = source;
@@ -229,7 +230,7 @@ function whySourceIsUnusable(
  * Rejects a snapshot from before the cluster was rolled back: its revision cannot be compared with
  * those of the present history.
  */
-function leftHistory(source: Source, history: number): string | null {
+function rolledBackReason(source: Source, history: number): string | null {
   return source.kind === 'snapshot' && source.snapshot.ordinal < history
     ? 'the cluster was rolled back after it was taken'
     : null;

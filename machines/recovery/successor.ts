@@ -2,7 +2,7 @@ import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, Successor } from '../facts.ts';
 import { descendsFrom, descendsFromAny, descentOf } from '../lifecycle/ancestry.ts';
 
-export interface KnownHere {
+export interface SuccessorFacts {
   readonly identity: Identity;
   readonly data: OwnData;
   readonly peers: readonly Peer[];
@@ -13,7 +13,7 @@ export interface KnownHere {
  * is known. An old disk knows only its own cluster. But the machine remembers which cluster it was
  * in last, and peers with newer data announce theirs, or did so earlier.
  */
-export function successorKnown({ identity, data, peers }: KnownHere): Successor | null {
+export function successorKnown({ identity, data, peers }: SuccessorFacts): Successor | null {
   const own = descentOf(identity);
   const alive = peers.filter(({ liveness }) => liveness === 'alive');
   const last = data.kind === 'readable' ? data.ranLast?.clusterId : undefined;
@@ -21,9 +21,9 @@ export function successorKnown({ identity, data, peers }: KnownHere): Successor 
     const clusterPeer = alive.find(({ clusterId }) => clusterId === last);
     return { clusterId: last, lineage: clusterPeer?.lineage ?? null };
   }
-  const heir = alive
+  const successorPeer = alive
     .filter(({ clusterId }) => clusterId !== null && clusterId !== identity.clusterId)
     .find((peer) => descendsFrom(peer, own) && !descendsFromAny(peer, identity.withstood ?? []));
-  if (!heir?.clusterId) return identity.supersededBy ?? null;
-  return { clusterId: heir.clusterId, lineage: heir.lineage };
+  if (!successorPeer?.clusterId) return identity.supersededBy ?? null;
+  return { clusterId: successorPeer.clusterId, lineage: successorPeer.lineage };
 }

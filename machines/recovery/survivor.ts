@@ -54,7 +54,7 @@ export function survivorOf(node: ReportedData, isOwn: boolean): Survivor {
   const hasData = data !== 'none' && data !== 'lost';
   const known = { name, isOwn, clientUrl, clusterId, hasData };
   if (data !== 'unreadable') {
-    const status = log && clusterId !== null ? statusAtRest(clusterId, log) : null;
+    const status = log && clusterId !== null ? statusFromDisk(clusterId, log) : null;
     return { ...known, status, problem: hasData ? null : 'it has no data' };
   }
   if (isUnchecked(node)) {
@@ -64,11 +64,11 @@ export function survivorOf(node: ReportedData, isOwn: boolean): Survivor {
   if (salvage === undefined || clusterId === null) {
     return { ...known, damage: 'total', status: null, problem: 'it is damaged' };
   }
-  const status = statusAtRest(clusterId, { ...salvage, isOlder: false });
+  const status = statusFromDisk(clusterId, { ...salvage, isOlder: false });
   return { ...known, damage: salvage.isSuspect ? 'unexplained' : 'wal', status, problem: null };
 }
 
-function statusAtRest(
+function statusFromDisk(
   clusterId: string,
   { term, index, revision = null, isOlder }: NonNullable<ReportedData['log']>,
 ): SurvivorStatus {

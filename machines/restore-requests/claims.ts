@@ -9,7 +9,7 @@ import { proposesToReplace } from '../lifecycle/going-back.ts';
 const maxRollbackAttempts = 5;
 
 /** Finds the peer that announces a rollback which this node has not agreed to. */
-export function claimantOf({
+export function rollbackProposer({
   peers,
   identity,
 }: Pick<NodeContext, 'peers' | 'identity'>): Peer | undefined {
@@ -19,7 +19,7 @@ export function claimantOf({
 
 /** This node was asked to roll back with its cluster, and has failed repeatedly. */
 export function cannotGoBack(context: NodeContext): boolean {
-  return context.failedRestores >= maxRollbackAttempts && claimantOf(context) !== undefined;
+  return context.failedRestores >= maxRollbackAttempts && rollbackProposer(context) !== undefined;
 }
 
 /** Returns the nodes in this node's rollback plan that report that they cannot take part. */

@@ -1,11 +1,11 @@
 import { clusterView } from '../context.ts';
-import type { Fault, Peer } from '../facts.ts';
+import type { ErrorInfo, Peer } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
 import { quorumIsHeld } from '../member/status.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
-import { claimantOf } from './claims.ts';
+import { rollbackProposer } from './claims.ts';
 
 export const requestsContext = defineContext({
   publishes: { refusedClaims: [] },
@@ -51,7 +51,7 @@ export function claimsAreOver(context: RequestsContext): boolean {
 export function rollbackIsCancelled(context: RequestsContext): boolean {
   const { identity, vouchedPlan, failedRestores } = context;
   const hasBegun = vouchedPlan !== null || failedRestores > 0;
-  return hasBegun && identity.plan === null && claimantOf(context) === undefined;
+  return hasBegun && identity.plan === null && rollbackProposer(context) === undefined;
 }
 
 /** Asks the cluster whether the rollback announced in gossip was really requested. */
@@ -75,13 +75,13 @@ export function discardRequest({ identity }: RequestsContext): EffectInput<'disc
   return because('S4', `the rollback of lineage ${identity.lineage} was cancelled`);
 }
 
-const mostRefused = 8;
+const maxRefusedClaims = 8;
 
-export function refuseClaim(context: RequestsContext, { message }: Fault): RequestsUpdate {
+export function refuseClaim(context: RequestsContext, { message }: ErrorInfo): RequestsUpdate {
   const claim = claimToCheck(context);
   if (claim === undefined) return {};
   const refused = { planId: claim.plan?.id ?? '', name: claim.name, problem: message };
-  return { refusedClaims: [...context.refusedClaims, refused].slice(-mostRefused) };
+  return { refusedClaims: [...context.refusedClaims, refused].slice(-maxRefusedClaims) };
 }
 
 export function forgetClaims(_: RequestsContext): RequestsUpdate {

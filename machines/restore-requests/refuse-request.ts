@@ -5,8 +5,8 @@ import type { OperatorRestoreRequest, Peer } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
 import { logFor } from '../member/own-log.ts';
 import { isSettled, ownStatus, quorumIsHeld } from '../member/status.ts';
-import { seatsOf } from '../membership/size.ts';
-import { lineageHere } from '../node/identities.ts';
+import { desiredSizeOf } from '../membership/size.ts';
+import { localLineage } from '../node/identities.ts';
 import { isNodeOfMember, memberName, runsWithQuorum, votersOf } from '../quorum.ts';
 import { checkOf, salvageOf } from '../recovery/survivor.ts';
 
@@ -29,7 +29,7 @@ const notSettled = 'this node is not yet a voter in a cluster with quorum';
 const allMustRun = 'a rollback needs all of them';
 
 /** Some refusals also occur for a few seconds after the nodes have started. */
-export function mayPassAfterStart(refusal: string): boolean {
+export function isTransientAfterStart(refusal: string): boolean {
   return refusal === notSettled || refusal.endsWith(allMustRun);
 }
 
@@ -40,9 +40,9 @@ export function refuseRestoreRequest(
 ): string | null {
   if (order.kind === 'callOff') return refuseCancellation(context, order);
   const { plan, lineage } = context.identity;
-  const awaitObservedEffect =
-    order.kind === 'rebuild' && lineage === null && lineageHere(context) !== null;
-  if (plan !== null && !awaitObservedEffect)
+  const isKnownOnlyByPlan =
+    order.kind === 'rebuild' && lineage === null && localLineage(context) !== null;
+  if (plan !== null && !isKnownOnlyByPlan)
     return `this node has already agreed to plan ${plan.plan.id}`;
   switch (order.kind) {
     case 'approve':
@@ -113,18 +113,18 @@ function refuseApproval(
 
 function refuseRollback(context: RequestView, order: OperatorRestoreRequest): string | null {
   const { identity, peers } = context;
-  const unnamed = refuseLineage(context, order);
-  if (unnamed !== null) return unnamed;
+  const lineageRefusal = refuseLineage(context, order);
+  if (lineageRefusal !== null) return lineageRefusal;
   if (!isSettled(context)) {
     return notSettled;
   }
   const { requiredSize } = identity;
   const listed = votersOf(context.observation?.members ?? []).length;
   if (identity.wantedSize !== undefined || listed > requiredSize) {
-    const way = `run "e2d cluster set --size ${requiredSize}" to cancel it`;
+    const cancelHint = `run "e2d cluster set --size ${requiredSize}" to cancel it`;
     return (
-      `the cluster is being resized from ${requiredSize} to ${seatsOf(identity)} members, and ` +
-      `has ${listed} voters now. Wait for the resize to finish, or ${way}`
+      `the cluster is being resized from ${requiredSize} to ${desiredSizeOf(identity)} members, and ` +
+      `has ${listed} voters now. Wait for the resize to finish, or ${cancelHint}`
     );
   }
   const clusterPeers = peers.filter(
@@ -135,11 +135,11 @@ function refuseRollback(context: RequestView, order: OperatorRestoreRequest): st
   if (present === requiredSize) {
     return order.etcdVersion === undefined ? null : refuseCopying(context, clusterPeers);
   }
-  const away = (context.observation?.members ?? [])
+  const absent = (context.observation?.members ?? [])
     .filter(({ id }) => id !== identity.memberId)
     .filter((member) => !clusterPeers.some((peer) => isNodeOfMember(peer, member)))
     .map(memberName);
-  const missing = away.length === 0 ? '' : ` (missing: ${away.join(', ')})`;
+  const missing = absent.length === 0 ? '' : ` (missing: ${absent.join(', ')})`;
   return `${present} of ${requiredSize} nodes are running${missing}, and ${allMustRun}`;
 }
 
@@ -158,8 +158,8 @@ function refuseCopying(context: RequestView, clusterPeers: readonly Peer[]): str
 }
 
 function refuseRebuilding(context: RequestView, order: OperatorRestoreRequest): string | null {
-  const unnamed = refuseLineage(context, order);
-  if (unnamed !== null) return unnamed;
+  const lineageRefusal = refuseLineage(context, order);
+  if (lineageRefusal !== null) return lineageRefusal;
   if (quorumIsHeld(context)) {
     return 'the cluster has quorum, and needs no recovery. To roll it back, run "e2d restore"';
   }
@@ -197,7 +197,7 @@ function recoverableRevision(context: RequestView): number | undefined {
 }
 
 function refuseLineage(context: RequestView, { lineage }: OperatorRestoreRequest): string | null {
-  const here = lineageHere(context);
+  const here = localLineage(context);
   if (here === null) return 'this node does not belong to a cluster yet';
   if (here === lineage) return null;
   return `the request names lineage ${lineage}, but this cluster has lineage ${here}`;

@@ -2,16 +2,16 @@ import { etcdHasOutdatedCas, renewalIsDue, rotationHasWork } from '../certificat
 import { isSettled, quorumIsHeld } from '../member/status.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import type { RestartContext } from './context.ts';
-import type { TurnOutcome } from './effects.ts';
+import type { RestartLockOutcome } from './effects.ts';
 import { lastRequestedSettings } from './next-settings.ts';
 import {
   allRunAsRequested,
+  isDowngradeRequested,
   noneRunsAsRequested,
-  requestedMark,
+  requestedSettingsHash,
   requestedVersion,
   settingsAreDue,
   versionChanges,
-  versionGoesDown,
   versionToFetch,
 } from './progress.ts';
 
@@ -49,7 +49,7 @@ export function stoppedWithoutLock({ restart: { turn } }: RestartContext): boole
   return turn?.leaseId === null && turn.isUsed;
 }
 
-export function lockIsGranted(_: RestartContext, outcome: TurnOutcome): boolean {
+export function lockIsGranted(_: RestartContext, outcome: RestartLockOutcome): boolean {
   return outcome.kind === 'granted';
 }
 
@@ -62,17 +62,17 @@ export function binaryIsMissing(context: RestartContext): boolean {
 export function upgradeNeedsSnapshot(context: RestartContext): boolean {
   const { settings, securedSettings } = context;
   if (settings.snapshots === null || !versionChanges(context)) return false;
-  if (securedSettings === requestedMark(context)) return false;
+  if (securedSettings === requestedSettingsHash(context)) return false;
   return restartIsDue(context) && noneRunsAsRequested(context);
 }
 
 /** This member is next to run an earlier minor version, so etcd must downgrade the data first. */
 export function dataNeedsDowngrade(context: RestartContext): boolean {
-  return isSettled(context) && settingsAreDue(context) && versionGoesDown(context);
+  return isSettled(context) && settingsAreDue(context) && isDowngradeRequested(context);
 }
 
 export function downgradeIsCancelled(context: RestartContext): boolean {
-  return !versionGoesDown(context);
+  return !isDowngradeRequested(context);
 }
 
 export function restartedEtcdIsDown(context: RestartContext): boolean {

@@ -6,8 +6,8 @@ import { minorOf } from '../versions/fit.ts';
 import type { RestartContext } from './context.ts';
 import { nextSettings } from './next-settings.ts';
 import {
-  requestedMark,
   requestedMinor,
+  requestedSettingsHash,
   requestedVersion,
   settingsAreDue,
   versionToFetch,
@@ -58,7 +58,7 @@ export function lockRequest(context: RestartContext): EffectInput<'takeTurn'> {
   const settings = {
     flags,
     ...(version !== undefined && { version }),
-    mark: requestedMark(context),
+    mark: requestedSettingsHash(context),
   };
   return {
     ...changeRequest(context),
@@ -86,7 +86,7 @@ export function restartStopRequest(
   const { restart, settings } = context;
   const { turn } = restart;
   const untilMs = turn === null ? 0 : turn.untilMs;
-  const isAlone = turn !== null && turn.leaseId === null;
+  const isWithoutLock = turn !== null && turn.leaseId === null;
   const cause = etcdHasOutdatedCas(context)
     ? 'to load the changed CA files'
     : 'at an operator’s request';
@@ -95,7 +95,7 @@ export function restartStopRequest(
     ...(untilMs === null ? {} : { untilMs }),
     ...because(
       'S14',
-      isAlone
+      isWithoutLock
         ? 'etcd has no quorum and trusts outdated CAs, so it restarts without the restart ' +
             'lock. Writes resume when a majority of members has restarted'
         : `this node holds the restart lock, and restarts etcd ${cause}`,

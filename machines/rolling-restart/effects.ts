@@ -5,7 +5,7 @@ import type { LaunchStep } from '../preflight/versions.ts';
 import { effect } from '../runtime/declare.ts';
 
 /** The answer to a request for the restart lock. Only one member may restart at a time (S14). */
-export type TurnOutcome =
+export type RestartLockOutcome =
   | {
       readonly kind: 'granted';
       /** The lease of the lock, which expires automatically. */
@@ -23,7 +23,7 @@ export const rollingRestartActors = {
       /** The requested settings, which must pass the preflight first. Absent for other restarts. */
       readonly settings?: LaunchStep & { readonly mark: string };
     },
-    TurnOutcome
+    RestartLockOutcome
   >('Takes the restart lock, if all members are healthy and the restart is safe.'),
   yieldTurn: effect<{ readonly leaseId: string }>('Releases the restart lock.'),
   fetchEtcd: effect<

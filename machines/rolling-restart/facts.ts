@@ -1,5 +1,5 @@
-import type { Fault } from '../facts.ts';
-import type { TurnOutcome } from './effects.ts';
+import type { ErrorInfo } from '../facts.ts';
+import type { RestartLockOutcome } from './effects.ts';
 
 export interface RestartFacts {
   readonly restart: RestartState;
@@ -19,14 +19,14 @@ export interface RestartState {
     readonly isUsed: boolean;
   } | null;
   /** The answer to the last request for the lock. */
-  readonly lastTurn: TurnOutcome | null;
+  readonly lastTurn: RestartLockOutcome | null;
   /** The number of attempts in a row that were denied or failed. */
   readonly deniedRestarts: number;
-  readonly fault: RestartFault | null;
+  readonly fault: RestartError | null;
   readonly isUnderWay: boolean;
 }
 
-export interface RestartFault extends Fault {
+export interface RestartError extends ErrorInfo {
   /** Set if the node could not prepare the requested etcd version. */
   readonly work?: 'order';
 }

@@ -2,7 +2,7 @@ import type { ClusterDesiredState, EtcdSettings } from '../cluster-orders.ts';
 import { digestOf } from '../digest.ts';
 import type { VersionCopy } from '../version-copy.ts';
 
-const none: EtcdSettings = { flags: {} };
+const noSettings: EtcdSettings = { flags: {} };
 
 /** etcd's default raft timeouts, in milliseconds. */
 const timeouts = { 'heartbeat-interval': 100, 'election-timeout': 1_000 } as const;
@@ -14,13 +14,13 @@ const timeouts = { 'heartbeat-interval': 100, 'election-timeout': 1_000 } as con
  * etcd versions are kept apart by intermediate versions.
  */
 export function nextSettings({
-  settings = none,
+  settings = noSettings,
   wantedSettings,
 }: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'>): EtcdSettings {
   if (wantedSettings === undefined) return settings;
   const { via = [], ...wanted } = wantedSettings;
-  const [stop] = via.slice(via.indexOf(settings.version ?? '') + 1);
-  if (stop !== undefined) return { ...settings, version: stop };
+  const [intermediate] = via.slice(via.indexOf(settings.version ?? '') + 1);
+  if (intermediate !== undefined) return { ...settings, version: intermediate };
   const [now, then] = [timeoutsIn(settings), timeoutsIn(wanted)];
   const between = {
     heartbeat: Math.min(now.heartbeat, then.heartbeat),
@@ -34,12 +34,12 @@ export function nextSettings({
     'heartbeat-interval': String(between.heartbeat),
     'election-timeout': String(between.election),
   };
-  return { ...wanted, flags: inOrder(flags) };
+  return { ...wanted, flags: sortFlags(flags) };
 }
 
 /** Returns the most recently requested settings, whether or not every member has them yet. */
 export function lastRequestedSettings({
-  settings = none,
+  settings = noSettings,
   wantedSettings = settings,
 }: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'>): EtcdSettings {
   return wantedSettings;
@@ -64,34 +64,35 @@ export function settingsAfterRestore(
 
 /** Returns the raft timeouts of an etcd with these settings, in milliseconds. */
 export function timeoutsIn({ flags }: EtcdSettings) {
-  const of = (flag: keyof typeof timeouts) => Number(flags[flag] ?? timeouts[flag]);
-  return { heartbeat: of('heartbeat-interval'), election: of('election-timeout') };
+  const timeoutOf = (flag: keyof typeof timeouts) => Number(flags[flag] ?? timeouts[flag]);
+  return { heartbeat: timeoutOf('heartbeat-interval'), election: timeoutOf('election-timeout') };
 }
 
 /** Returns the etcd versions that a member may have been asked to run, the previous one first. */
 export function requestedVersions(
-  orders: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'> | null,
+  desired: Pick<ClusterDesiredState, 'settings' | 'wantedSettings'> | null,
 ): readonly string[] {
-  const { settings = none } = orders ?? {};
-  const { version } = nextSettings(orders ?? {});
+  const { settings = noSettings } = desired ?? {};
+  const { version } = nextSettings(desired ?? {});
   return [settings.version, version].filter((one) => one !== undefined);
 }
 
 /** Sorts the flags by name, so that equal flags serialize identically on every node. */
-export function inOrder(flags: EtcdSettings['flags']): EtcdSettings['flags'] {
+export function sortFlags(flags: EtcdSettings['flags']): EtcdSettings['flags'] {
   return Object.fromEntries(Object.entries(flags).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** The mark of an etcd that was started without any cluster-wide settings. */
-export const unmarked = '0';
+export const noSettingsHash = '0';
 
 /**
  * Returns a short hash (mark) of the settings that a member's etcd starts with. A different mark
  * means that it must restart, either for new settings or because an operator requested a restart.
  */
-export function markOf(settings: EtcdSettings, memberId: string | null): string {
+export function settingsHash(settings: EtcdSettings, memberId: string | null): string {
   const { flags, version, restarts = {} } = settings;
   const restart = restarts[memberId ?? ''] ?? 0;
-  if (restart === 0 && version === undefined && Object.keys(flags).length === 0) return unmarked;
+  if (restart === 0 && version === undefined && Object.keys(flags).length === 0)
+    return noSettingsHash;
   return digestOf(JSON.stringify([flags, restart, version])).slice(0, 8);
 }

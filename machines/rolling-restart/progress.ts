@@ -7,16 +7,18 @@ import type { RestartReport } from '../status-report.ts';
 import { hasDowngrade, minorOf, versionConflictOfMember } from '../versions/fit.ts';
 import type { SettingsView } from './context.ts';
 import { describeFallback, type Fallback, withdrawalAdvice, withFullStop } from './fallback.ts';
-import { markOf, nextSettings, unmarked } from './next-settings.ts';
+import { nextSettings, noSettingsHash, settingsHash } from './next-settings.ts';
 
 /** The mark of the settings that are currently requested for this member. */
-export function requestedMark({ identity }: Pick<NodeContext, 'identity'>): string {
-  return markOf(nextSettings(identity), identity.memberId);
+export function requestedSettingsHash({ identity }: Pick<NodeContext, 'identity'>): string {
+  return settingsHash(nextSettings(identity), identity.memberId);
 }
 
 /** etcd failed to start on this node with the currently requested settings. */
 export function refusesSettings(context: SettingsView): boolean {
-  return context.refusedSettings !== null && context.refusedSettings === requestedMark(context);
+  return (
+    context.refusedSettings !== null && context.refusedSettings === requestedSettingsHash(context)
+  );
 }
 
 /** A download can fail transiently, so it counts as a blocker only after this many attempts. */
@@ -33,14 +35,14 @@ function ownBlocker(context: SettingsView): string | null {
     return `was not restarted: ${settingsBlocker.cause}`;
   }
   if (fault?.work !== 'order' || !etcdIsMissing(context)) return null;
-  const mayPass = fault.code === 'E2D_ETCD_NOT_FOUND' && deniedRestarts < downloadAttempts;
-  return mayPass ? null : `was not restarted: ${fault.message}`;
+  const isTransient = fault.code === 'E2D_ETCD_NOT_FOUND' && deniedRestarts < downloadAttempts;
+  return isTransient ? null : `was not restarted: ${fault.message}`;
 }
 
 /** Returns the fallback from the settings that are requested now, or null if there was none. */
 function ownFallback(context: SettingsView): Fallback | null {
   const { fallback } = context;
-  return fallback && fallback.mark === requestedMark(context) ? fallback : null;
+  return fallback && fallback.mark === requestedSettingsHash(context) ? fallback : null;
 }
 
 /**
@@ -50,27 +52,28 @@ function ownFallback(context: SettingsView): Fallback | null {
 function ownSettings(context: SettingsView): EtcdSettings {
   const { identity, fetchedEtcd, etcdVersion } = context;
   const { wantedSettings, ...reached } = identity;
-  const isHere =
+  const hasBinary =
     !versionChanges(context) ||
     fetchedEtcd === requestedVersion(context) ||
     !lacksBinary(etcdVersion || undefined, context);
-  const isDue = isHere && !waitsForStorage(context);
+  const isDue = hasBinary && !waitsForDowngrade(context);
   return nextSettings(refusesSettings(context) || !isDue ? reached : identity);
 }
 
 /** An earlier minor version is requested, so etcd must downgrade its data first (S23). */
-export function versionGoesDown({ identity }: Pick<NodeContext, 'identity'>): boolean {
+export function isDowngradeRequested({ identity }: Pick<NodeContext, 'identity'>): boolean {
   const [from, to] = [identity.settings?.version, requestedVersion({ identity })];
   return from !== undefined && to !== null && hasDowngrade(from, to);
 }
 
 /** An earlier version may only start under the restart lock, after the data is downgraded (S23). */
-function waitsForStorage(context: SettingsView): boolean {
+function waitsForDowngrade(context: SettingsView): boolean {
   const { etcdVersion, restart } = context;
   const { turn } = restart;
-  if (!versionGoesDown(context) || minorOf(etcdVersion) === requestedMinor(context)) return false;
-  const isLowered = context.loweredSettings === requestedMark(context);
-  return !isLowered || turn === null || turn.leaseId === null || !turn.isUsed;
+  if (!isDowngradeRequested(context) || minorOf(etcdVersion) === requestedMinor(context))
+    return false;
+  const isDowngraded = context.loweredSettings === requestedSettingsHash(context);
+  return !isDowngraded || turn === null || turn.leaseId === null || !turn.isUsed;
 }
 
 /** Returns the requested minor version, such as `3.5`, or an empty string. */
@@ -84,13 +87,15 @@ export function settingsOfLaunch(
   context: SettingsView,
 ): Pick<EtcdLaunch, 'settings' | 'isVersionChange' | 'fallback'> {
   const settings = ownSettings(context);
-  const mark = markOf(settings, context.identity.memberId);
+  const mark = settingsHash(settings, context.identity.memberId);
   const { flags, version } = settings;
   const fallback = refusesSettings(context) ? ownFallback(context) : null;
   const isVersionChange =
-    versionChanges(context) && mark === requestedMark(context) && context.data.kind === 'readable';
+    versionChanges(context) &&
+    mark === requestedSettingsHash(context) &&
+    context.data.kind === 'readable';
   return {
-    ...(mark !== unmarked && { settings: { flags, ...(version && { version }), mark } }),
+    ...(mark !== noSettingsHash && { settings: { flags, ...(version && { version }), mark } }),
     ...(isVersionChange && { isVersionChange }),
     ...(fallback && { fallback: { mark: fallback.mark, reason: fallback.reason } }),
   };
@@ -103,7 +108,7 @@ export function settingsOfLaunch(
 export function settingsAreDue(context: SettingsView): boolean {
   const { startedWith, identity, observation } = context;
   // This runs at every step of the chart, and almost always nothing is requested.
-  if (startedWith === requestedMark(context) || refusesSettings(context)) return false;
+  if (startedWith === requestedSettingsHash(context) || refusesSettings(context)) return false;
   if (cannotRun(nextSettings(identity), context)) return false;
   // A member that joined while nothing was requested does not have to wait for the others.
   if (identity.wantedSettings === undefined) return true;
@@ -126,7 +131,7 @@ export function settingsAreDue(context: SettingsView): boolean {
 /** etcd is never stopped for a version that cannot read its data (S23). */
 function cannotRun({ version }: EtcdSettings, context: SettingsView): boolean {
   const running = ownStatus(context)?.version;
-  if (version === undefined || running === undefined || versionGoesDown(context)) return false;
+  if (version === undefined || running === undefined || isDowngradeRequested(context)) return false;
   const { members = [], statuses = {} } = context.observation ?? {};
   const versions = Object.values(statuses).map((one) => one.version);
   const all = versions.length < members.length ? [running] : versions;
@@ -225,7 +230,7 @@ function isRefusedBy(member: Member, context: SettingsView): boolean {
     return (ownFallback(context) ?? ownBlocker(context)) !== null;
   }
   const reported = peers.find((peer) => isNodeOfMember(peer, member))?.refusedSettings;
-  return reported === markOf(nextSettings(identity), member.id);
+  return reported === settingsHash(nextSettings(identity), member.id);
 }
 
 /** The member's node reports that it runs with the requested settings. */
@@ -237,7 +242,7 @@ function runsAsRequested(
   const reported = isOwn
     ? startedWith
     : peers.find((peer) => isNodeOfMember(peer, member))?.settingsMark;
-  return reported === markOf(nextSettings(identity), member.id);
+  return reported === settingsHash(nextSettings(identity), member.id);
 }
 
 export function allRunAsRequested(context: ClusterView<'startedWith'>): boolean {
@@ -262,13 +267,13 @@ export function announcedSettings(context: SettingsView): AnnouncedSettings {
     const isCopied = fetchedEtcd !== null && fetchedEtcd === versionToCopyFor(context);
     return isCopied ? { etcdFetched: fetchedEtcd } : {};
   }
-  const isOver = restart.turn === null || allRunAsRequested(context);
+  const isRestartDone = restart.turn === null || allRunAsRequested(context);
   const fallback = ownFallback(context);
   const blocker = ownBlocker(context);
   return {
-    ...(hasServed && isOver ? { settingsMark: startedWith } : {}),
+    ...(hasServed && isRestartDone ? { settingsMark: startedWith } : {}),
     ...(fetchedEtcd === null ? {} : { etcdFetched: fetchedEtcd }),
-    ...(blocker && { refusedSettings: requestedMark(context), fallback: blocker }),
+    ...(blocker && { refusedSettings: requestedSettingsHash(context), fallback: blocker }),
     ...(fallback && { refusedSettings: fallback.mark, fallback: describeFallback(fallback) }),
   };
 }
@@ -299,14 +304,14 @@ export function restartsUnderWay(context: SettingsView): RestartReport | null {
   const { fault, lastTurn } = context.restart;
   const refusal = lastTurn?.kind === 'refused' ? lastTurn.refusal.sentence : undefined;
   const why = ownFallback(context)?.reason ?? refusal;
-  const away = members.filter(
+  const unhealthy = members.filter(
     (member) => !healthyVoters(members, observation?.statuses ?? {}).includes(member),
   );
   const lacking = namesOf(withoutBinary(members, context)).join(', ');
-  const lack = `waiting for ${lacking} to prepare etcd ${requestedVersion(context)}`;
-  const hindrance = lacking === '' ? why : lack;
+  const missingBinaryMessage = `waiting for ${lacking} to prepare etcd ${requestedVersion(context)}`;
+  const cause = lacking === '' ? why : missingBinaryMessage;
   const awaited =
-    away.length === 0 ? hindrance : `${namesOf(away).join(', ')} must be healthy first`;
+    unhealthy.length === 0 ? cause : `${namesOf(unhealthy).join(', ')} must be healthy first`;
   const obstacle = fault?.work === 'order' ? fault.message : awaited;
   const fallbacks = fallbackMessages(context);
   const refusedBy = namesOf(members.filter((member) => isRefusedBy(member, context)));

@@ -17,7 +17,7 @@ export function refuseQuota(quota: string, databaseBytes: number): string | null
 const perMachineFlags = ['listen-metrics-urls', 'host-whitelist', 'cors'];
 
 /** The minimum values that e2d needs. Below them, no later request could be written or received. */
-const least: EtcdSettings['flags'] = {
+const minimums: EtcdSettings['flags'] = {
   'max-request-bytes': '262144',
   'max-txn-ops': '64',
   'max-concurrent-streams': '64',
@@ -32,14 +32,14 @@ export function refuseSettings(flags: EtcdSettings['flags']): string | null {
   if (own !== undefined) {
     return `etcd's --${own} is specific to each machine. Set it with --etcd-extra-args on each node`;
   }
-  const limited = Object.keys(least).filter((flag) => flag in flags);
+  const limited = Object.keys(minimums).filter((flag) => flag in flags);
   const malformed = limited.find((flag) => Number.isNaN(Number(flags[flag])));
   if (malformed !== undefined) {
     return `etcd's --${malformed} must be a number, not ${JSON.stringify(flags[malformed])}`;
   }
-  const tooLow = limited.find((flag) => Number(flags[flag]) < Number(least[flag]));
+  const tooLow = limited.find((flag) => Number(flags[flag]) < Number(minimums[flag]));
   if (tooLow !== undefined) {
-    return `e2d needs etcd's --${tooLow} to be at least ${least[tooLow]}`;
+    return `e2d needs etcd's --${tooLow} to be at least ${minimums[tooLow]}`;
   }
   const { heartbeat, election } = timeoutsIn({ flags });
   if (!(heartbeat > 0 && election > 0)) {

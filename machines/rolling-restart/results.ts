@@ -1,10 +1,10 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import { message } from '../messages.ts';
 import type { RestartContext, RestartUpdate } from './context.ts';
 import { restartIsDue } from './decisions.ts';
-import type { TurnOutcome } from './effects.ts';
-import type { RestartFault, RestartState } from './facts.ts';
-import { requestedMark } from './progress.ts';
+import type { RestartLockOutcome } from './effects.ts';
+import type { RestartError, RestartState } from './facts.ts';
+import { requestedSettingsHash } from './progress.ts';
 
 function withRestart({ restart }: RestartContext, changes: Partial<RestartState>): RestartUpdate {
   return { restart: { ...restart, ...changes } };
@@ -21,7 +21,7 @@ export function becomeBusy(context: RestartContext): RestartUpdate {
   return withRestart(context, { isUnderWay: true });
 }
 
-export function takeTurn(context: RestartContext, outcome: TurnOutcome): RestartUpdate {
+export function takeTurn(context: RestartContext, outcome: RestartLockOutcome): RestartUpdate {
   if (outcome.kind !== 'granted') {
     const deniedRestarts = context.restart.deniedRestarts + 1;
     return {
@@ -65,7 +65,7 @@ export function recordBinary(context: RestartContext, version: string): RestartU
 }
 
 export function recordUpgradeSnapshot(context: RestartContext): RestartUpdate {
-  return { securedSettings: requestedMark(context), failedSnapshots: 0 };
+  return { securedSettings: requestedSettingsHash(context), failedSnapshots: 0 };
 }
 
 export function countFailedSnapshot({ failedSnapshots }: RestartContext): RestartUpdate {
@@ -73,10 +73,10 @@ export function countFailedSnapshot({ failedSnapshots }: RestartContext): Restar
 }
 
 export function recordDowngrade(context: RestartContext): RestartUpdate {
-  return { loweredSettings: requestedMark(context) };
+  return { loweredSettings: requestedSettingsHash(context) };
 }
 
-export function recordRestartError(context: RestartContext, fault: RestartFault): RestartUpdate {
+export function recordRestartError(context: RestartContext, fault: RestartError): RestartUpdate {
   return withRestart(context, {
     fault,
     turn: null,
@@ -84,6 +84,6 @@ export function recordRestartError(context: RestartContext, fault: RestartFault)
   });
 }
 
-export function recordVersionError(context: RestartContext, fault: Fault): RestartUpdate {
+export function recordVersionError(context: RestartContext, fault: ErrorInfo): RestartUpdate {
   return recordRestartError(context, { ...fault, work: 'order' });
 }

@@ -1,9 +1,9 @@
 /** Doubles with every failure, from the first bound to the second. The jitter keeps nodes apart. */
 export function backoffMs(
   failures: number,
-  [first, most]: readonly [number, number],
+  [first, max]: readonly [number, number],
   { settings }: { readonly settings: { readonly jitter: number } },
 ): number {
   const doubled = first * 2 ** Math.min(Math.max(failures - 1, 0), 10);
-  return Math.min(doubled, most) * (0.75 + settings.jitter / 2);
+  return Math.min(doubled, max) * (0.75 + settings.jitter / 2);
 }

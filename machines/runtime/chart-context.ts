@@ -1,5 +1,5 @@
 import type { NodeContext } from '../context.ts';
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 import type { Message } from '../messages.ts';
 
 /** Declares what a chart remembers, and what it may read of the other charts. */
@@ -35,7 +35,7 @@ export interface AnyContextDefinition {
 type Owned<Definition extends AnyContextDefinition> = Definition['publishes'] &
   Readonly<Definition['keeps']> & {
     /** The last failure of one of this chart's effects. The runtime sets it. */
-    readonly error: Fault | null;
+    readonly error: ErrorInfo | null;
   };
 
 export type ContextOf<Definition extends AnyContextDefinition> = Owned<Definition> &

@@ -10,7 +10,7 @@ import {
   type SetupReturn,
   setup,
 } from 'xstate';
-import { type NodeEffects, type NodeObservers, observerSentences } from '../effects.ts';
+import { type NodeEffects, type NodeObservers, observerDescriptions } from '../effects.ts';
 import type { Message, Messages } from '../messages.ts';
 import type { NodeEvent } from '../node/events.ts';
 import type { RuleId } from '../rules.ts';
@@ -99,7 +99,7 @@ export function chartSetup<
   type Given = { readonly context: ContextOf<Definition> };
   const invoked = parts.invokes.map((name) => [
     name,
-    name in observerSentences ? observer : effect,
+    name in observerDescriptions ? observer : effect,
   ]);
   return setup({
     actors: {
@@ -108,9 +108,9 @@ export function chartSetup<
     },
     guards: mapValues(
       parts.guards,
-      (holds) =>
+      (guard) =>
         ({ context }: Given, given: never) =>
-          holds(context, given),
+          guard(context, given),
     ),
     actions: mapValues(parts.actions, (update) =>
       enqueueActions(({ context, enqueue }, given) => {

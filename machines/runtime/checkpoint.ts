@@ -47,7 +47,7 @@ export function checkpointOf(snapshot: NodeSnapshot): Checkpoint {
  * @throws Error if the charts have no such state.
  */
 export function snapshotOf(checkpoint: Checkpoint, machines = charts): NodeSnapshot {
-  const recorded = checkpoint.actors ? checkpoint.context : ofFormat1(checkpoint);
+  const recorded = checkpoint.actors ? checkpoint.context : migrateFormat1(checkpoint);
   const initial = initialContext(recorded.settings);
   const context: NodeContext = { ...initial, ...pick(recorded, Object.keys(initial)) };
   const unclaimed = new Set(checkpoint.children);
@@ -72,13 +72,13 @@ type CertificatesOfFormat1 = NodeContext['certificates'] &
   Partial<Pick<NodeContext['restart'], 'turn' | 'lastTurn'> & { readonly vainTurns: number }>;
 
 /** Format 1 kept the restart lock among the certificate facts, and had one state for both. */
-function ofFormat1({ context, value }: Checkpoint): NodeContext {
+function migrateFormat1({ context, value }: Checkpoint): NodeContext {
   const old: CertificatesOfFormat1 = context.certificates;
   const { reading, fault, turn = null, lastTurn = null, vainTurns = 0 } = old;
   const isIn = (chart: ChartName, ...states: readonly string[]) =>
     states.some((active) => matchesState({ active }, chartState(chart, value)));
-  const resting = isIn('certificates', 'obstructed') ? 'blocked' : 'idle';
-  const activity = isIn('certificates', 'renewing', 'rotating') ? 'working' : resting;
+  const inactive = isIn('certificates', 'obstructed') ? 'blocked' : 'idle';
+  const activity = isIn('certificates', 'renewing', 'rotating') ? 'working' : inactive;
   const isUnderWay = !isIn('rolling-restart', 'watching');
   return {
     ...context,

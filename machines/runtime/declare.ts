@@ -2,7 +2,7 @@ import type { MemberId } from '../facts.ts';
 import type { Reason } from './reason.ts';
 
 /** The names that the description of a wish may use. */
-export interface WishNames {
+export interface ShadowNames {
   /** The name of the node that requested the effect. */
   readonly node: string;
   /** Returns the name of a member, or its id if the name is unknown. */
@@ -10,9 +10,9 @@ export interface WishNames {
 }
 
 /** How a shadow reports an effect that would change the cluster. It never runs the effect. */
-export interface WishWording<Input> {
+export interface ShadowWording<Input> {
   /** Completes the sentence "e2d would have ...". The same wish must get the same words. */
-  readonly words: (input: Input, names: WishNames) => string;
+  readonly words: (input: Input, names: ShadowNames) => string;
   /** Returns the member that the effect would remove, if any. */
   readonly removes?: (input: Input) => MemberId | null;
 }
@@ -21,7 +21,7 @@ interface Declaration<Kind, Types> {
   readonly kind: Kind;
   /** What it does, as shown by `e2d explain`. */
   readonly sentence: string;
-  readonly wish?: WishWording<never> | undefined;
+  readonly wish?: ShadowWording<never> | undefined;
   /** Only carries the types. It is never set. */
   readonly types?: Types;
 }
@@ -32,7 +32,7 @@ interface Declaration<Kind, Types> {
  */
 export function effect<Input = unknown, Output = null>(
   sentence: string,
-  wish?: WishWording<Input>,
+  wish?: ShadowWording<Input>,
 ): Declaration<'effect', { input: Input & { readonly reason: Reason }; output: Output }> {
   return { kind: 'effect', sentence, wish };
 }

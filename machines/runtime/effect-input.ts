@@ -9,7 +9,7 @@ export function because(rule: RuleId, sentence: string): { readonly reason: Reas
   return { reason: { rule, sentence } };
 }
 
-export function ofDecision({ decision }: Pick<NodeContext, 'decision'>): {
+export function reasonFromDecision({ decision }: Pick<NodeContext, 'decision'>): {
   readonly reason: Reason;
 } {
   return because(decision?.rule ?? 'S1', decision?.reason ?? 'nothing was decided');

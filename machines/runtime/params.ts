@@ -1,4 +1,4 @@
-import type { Fault } from '../facts.ts';
+import type { ErrorInfo } from '../facts.ts';
 
 /** Passes the output of an effect to a guard or an action. */
 export function withOutput<const Type extends string>(type: Type) {
@@ -10,7 +10,7 @@ export function withOutput<const Type extends string>(type: Type) {
 /** Passes the error of an effect to a guard or an action. */
 export function withError<const Type extends string>(type: Type) {
   const params = ({ event }: { readonly event: { readonly error: unknown } }) =>
-    faultOf(event.error);
+    toErrorInfo(event.error);
   return { type, params } as const;
 }
 
@@ -31,17 +31,17 @@ export function withData<const Type extends string>(type: Type) {
 }
 
 /** An observer that fails is a bug in e2d. e2d exits, and the next one adopts etcd (S16). */
-export const onObserverBroken = {
+export const onObserverError = {
   actions: withError('send observer.failed'),
   meta: { rule: 'S16' },
 } as const;
 
 /** XState types errors as unknown, but the driver turns each one into a fault. */
-export function faultOf(error: unknown): Fault {
-  return isFault(error) ? error : { code: 'unknown', message: String(error) };
+export function toErrorInfo(error: unknown): ErrorInfo {
+  return isErrorInfo(error) ? error : { code: 'unknown', message: String(error) };
 }
 
-function isFault(value: unknown): value is Fault {
+function isErrorInfo(value: unknown): value is ErrorInfo {
   return typeof value === 'object' && value !== null && 'code' in value && 'message' in value;
 }
 

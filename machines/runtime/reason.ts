@@ -7,7 +7,7 @@ export interface Reason {
 }
 
 /** An effect of a step, new or recorded. Only an effect that starts something has an input. */
-interface Asked {
+interface RequestedEffect {
   readonly kind: string;
   readonly input?: unknown;
 }
@@ -19,7 +19,7 @@ interface Asked {
 export function reasonOf({
   kind,
   input,
-}: Asked): { readonly rule: string; readonly sentence: string } | null {
+}: RequestedEffect): { readonly rule: string; readonly sentence: string } | null {
   if (kind !== 'start' || typeof input !== 'object' || input === null) return null;
   const reason = 'reason' in input ? input.reason : null;
   if (typeof reason !== 'object' || reason === null) return null;
@@ -29,7 +29,7 @@ export function reasonOf({
 }
 
 /** Returns the same reason if it cites a rule of this version, and else null. */
-export function ownReasonOf(effect: Asked): Reason | null {
+export function ownReasonOf(effect: RequestedEffect): Reason | null {
   const { rule = '', sentence = '' } = reasonOf(effect) ?? {};
   return rule in rules ? { rule: rule as Reason['rule'], sentence } : null;
 }

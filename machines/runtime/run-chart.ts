@@ -31,17 +31,17 @@ const idle = createActor(createMachine({}), {
     if (report.type === '@xstate.microstep') onMicrostep?.(report.snapshot as AnyMachineSnapshot);
   },
 });
-const nothing = () => {};
+const noop = () => {};
 const scope: AnyActorScope = {
   self: idle,
   system: idle.system,
   id: '',
   sessionId: '',
-  logger: nothing,
-  defer: nothing,
-  stopChild: nothing,
-  emit: nothing,
-  actionExecutor: nothing,
+  logger: noop,
+  defer: noop,
+  stopChild: noop,
+  emit: noop,
+  actionExecutor: noop,
 };
 
 /**

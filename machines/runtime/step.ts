@@ -13,7 +13,7 @@ import {
 import type { NodeSettings } from '../node/settings.ts';
 import { actorEndOf } from './actor-end.ts';
 import { mapValues } from './chart-setup.ts';
-import { faultOf } from './params.ts';
+import { toErrorInfo } from './params.ts';
 import { type Action, effectOf, messageOf, runChart, type StepEffect } from './run-chart.ts';
 import {
   type ChartSnapshots,
@@ -111,7 +111,7 @@ function broadcast(event: AnyEventObject): readonly Delivery[] {
 const recheck = { type: 'view.changed' } as const;
 
 /** Only a bug, such as two charts that answer each other forever, reaches this. */
-const mostDeliveries = 1_000;
+const maxDeliveries = 1_000;
 
 class StepInProgress {
   readonly charts: Record<ChartName, AnyMachineSnapshot>;
@@ -136,7 +136,7 @@ class StepInProgress {
   deliver(first: Delivery): void {
     for (let next: Delivery | undefined = first; next; next = this.#mailbox.shift()) {
       this.#deliveries += 1;
-      if (this.#deliveries > mostDeliveries) throw new Error(`${next.event.type} never settles`);
+      if (this.#deliveries > maxDeliveries) throw new Error(`${next.event.type} never settles`);
       this.#run(next, next !== first);
     }
   }
@@ -162,7 +162,7 @@ class StepInProgress {
     this.charts[to] = after;
     this.#toRecheck.delete(to);
     if (after.context !== before.context) this.#publish(to, before.context, after.context);
-    for (const action of actions) this.#take(action);
+    for (const action of actions) this.#handleAction(action);
     if (isMessage || this.#mailbox.length > 0) this.#toRecheck.add(to);
   }
 
@@ -176,7 +176,7 @@ class StepInProgress {
       context[key] = this.context[key];
     }
     const isError = event.type.startsWith('xstate.error.');
-    if (isError) context = { ...context, error: faultOf(event['error']) };
+    if (isError) context = { ...context, error: toErrorInfo(event['error']) };
     return context === snapshot.context ? snapshot : { ...snapshot, context };
   }
 
@@ -193,7 +193,7 @@ class StepInProgress {
     this.context = context as unknown as NodeContext;
   }
 
-  #take(action: Action): void {
+  #handleAction(action: Action): void {
     this.#watch?.(action);
     const sent = messageOf(action);
     if (sent !== null) this.#mailbox.push(...broadcast(sent));

@@ -1,7 +1,7 @@
-import { changesAreWanted } from '../backup/change-log.ts';
+import { changeLogIsEnabled } from '../backup/change-log.ts';
 import { storeChangesRequest } from '../backup/storing-changes.ts';
 import { type ClusterView, clusterView } from '../context.ts';
-import type { HostSurvey } from '../disk-facts.ts';
+import type { HostCheck } from '../disk-facts.ts';
 import type { NodeEffects, NodeObservers } from '../effects.ts';
 import type { Peer } from '../facts.ts';
 import { etcdIsNotRunning, firstLaunchNeverServed, isSettled } from '../member/status.ts';
@@ -62,7 +62,7 @@ export function launchNeverServed(context: ShutdownContext): boolean {
   return firstLaunchNeverServed(context) || launchIsBeingPinned(context);
 }
 
-export function nothingIsWritten(_: ShutdownContext, { data }: HostSurvey): boolean {
+export function nothingIsWritten(_: ShutdownContext, { data }: HostCheck): boolean {
   return data.kind === 'none';
 }
 
@@ -74,7 +74,7 @@ export function changesNeedFlush(context: ShutdownContext): boolean {
   const { lineage, plan } = context.identity;
   // During a restore, etcd may already belong to a different lineage than the identity names.
   const isMember = context.hasServed && lineage !== null && plan === null;
-  return context.changes?.followed !== undefined || (isMember && changesAreWanted(context));
+  return context.changes?.followed !== undefined || (isMember && changeLogIsEnabled(context));
 }
 
 export function lastChangesRequest(context: ShutdownContext): NodeEffects['storeChanges']['input'] {

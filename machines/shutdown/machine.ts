@@ -1,7 +1,7 @@
 import { lastSnapshotRequest } from '../backup/snapshot-inputs.ts';
 import { handOverDeadlineMs } from '../member/launch.ts';
 import { etcdIsNotRunning } from '../member/status.ts';
-import { takenBackRequest } from '../node/identities.ts';
+import { undoLaunchRequest } from '../node/identities.ts';
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { because } from '../runtime/effect-input.ts';
 import { withError, withField, withOutput } from '../runtime/params.ts';
@@ -66,7 +66,7 @@ const chart = chartSetup({
  * Undoes a first launch that wrote nothing. Otherwise the node would conclude at its next start
  * that it has lost its disk (S8).
  */
-function takingBack<Next extends '#shutdown.active.done' | '#shutdown.active.leavingGossip'>(
+function undoLaunchState<Next extends '#shutdown.active.done' | '#shutdown.active.leavingGossip'>(
   next: Next,
 ) {
   return chart.createStateConfig({
@@ -93,7 +93,7 @@ function takingBack<Next extends '#shutdown.active.done' | '#shutdown.active.lea
         invoke: {
           id: 'takeLaunchBack',
           src: 'writeIdentity',
-          input: ({ context }) => takenBackRequest(context),
+          input: ({ context }) => undoLaunchRequest(context),
           onDone: { target: next },
           onError: {
             target: next,
@@ -253,7 +253,7 @@ const active = chart.createStateConfig({
       },
       after: { shutdownRecordDeadline: { target: 'leavingGossip', meta: { rule: 'S19' } } },
     },
-    takingBack: takingBack('#shutdown.active.leavingGossip'),
+    takingBack: undoLaunchState('#shutdown.active.leavingGossip'),
     leavingGossip: {
       description: 'Tells the other nodes that this node is leaving gossip on purpose.',
       invoke: {
@@ -295,7 +295,7 @@ const active = chart.createStateConfig({
           },
           after: { leaveDeadline: { target: '#shutdown.active.done' } },
         },
-        takingBack: takingBack('#shutdown.active.done'),
+        takingBack: undoLaunchState('#shutdown.active.done'),
       },
     },
   },

@@ -22,12 +22,12 @@ export interface TlsListing {
 export function listingOf(
   own: Member,
   members: readonly Member[],
-  wanted: readonly string[],
+  desired: readonly string[],
 ): TlsListing | null {
-  const isAskedFor = wanted.length > 1;
-  if (!isAskedFor && tlsProgressMessage(members.map(progressOf)) === null) return null;
+  const isRequested = desired.length > 1;
+  if (!isRequested && tlsProgressMessage(members.map(progressOf)) === null) return null;
   return {
-    ownPeerUrls: own.peerUrls.filter((url) => wanted.includes(url)),
+    ownPeerUrls: own.peerUrls.filter((url) => desired.includes(url)),
     others: members
       .filter(({ id }) => id !== own.id)
       .map((member) => ({ ...progressOf(member), clientUrls: member.clientUrls })),
@@ -39,15 +39,15 @@ export function listingOf(
  */
 export function isListedWithOtherSchemes(
   { peerUrls }: Pick<Member, 'peerUrls'>,
-  wanted: readonly string[],
+  desired: readonly string[],
 ): boolean {
-  const isHere = peerUrls.every((url) => wanted.some((one) => isSameAddress(one, url)));
-  return isHere && !hasSameUrls(peerUrls, wanted);
+  const isHere = peerUrls.every((url) => desired.some((one) => isSameAddress(one, url)));
+  return isHere && !hasSameUrls(peerUrls, desired);
 }
 
 /** Compares lists of URLs, ignoring their order and the case of the scheme. */
 export function hasSameUrls(a: readonly string[], b: readonly string[]): boolean {
-  const written = (urls: readonly string[]) =>
+  const normalize = (urls: readonly string[]) =>
     urls.map((url) => url.replace(/^https?:/i, (scheme) => scheme.toLowerCase())).toSorted();
-  return written(a).join() === written(b).join();
+  return normalize(a).join() === normalize(b).join();
 }

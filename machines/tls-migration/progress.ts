@@ -32,7 +32,7 @@ export function progressOf({ id, name, peerUrls, clientUrls }: Member): MemberPr
 
 const steps: readonly TlsProgress[] = ['plain', 'prepared', 'switched', 'done'];
 
-const words: Readonly<Record<TlsProgress, string>> = {
+const progressLabels: Readonly<Record<TlsProgress, string>> = {
   plain: 'plain',
   prepared: 'prepared',
   switched: 'switched to peer TLS',
@@ -45,10 +45,10 @@ export function tlsProgressMessage(members: readonly MemberProgress[]): string |
     const names = members.filter(({ standing }) => standing === step).map(({ name }) => name);
     return names.length === 0 ? [] : [{ step, names }];
   });
-  const [least] = found;
-  if (least === undefined || (found.length === 1 && isEnd(least.step))) return null;
-  const listed = found.map(({ step, names }) => `${names.join(', ')} ${words[step]}`);
-  return `TLS migration: ${listed.join('; ')}. ${nextStep(least)}`;
+  const [earliest] = found;
+  if (earliest === undefined || (found.length === 1 && isEnd(earliest.step))) return null;
+  const listed = found.map(({ step, names }) => `${names.join(', ')} ${progressLabels[step]}`);
+  return `TLS migration: ${listed.join('; ')}. ${nextStep(earliest)}`;
 }
 
 /** Before and after the migration, every member uses a single scheme. */

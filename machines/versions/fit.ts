@@ -27,7 +27,8 @@ export function versionConflictWithData(own: string, last: string): VersionConfl
       remedy: `start e2d with --etcd-version ${minorOf(last)}`,
     };
   }
-  if (step > 1) return tooFar(`the data was last used by etcd ${last}`, { own, from: last });
+  if (step > 1)
+    return skipsMinorVersion(`the data was last used by etcd ${last}`, { own, from: last });
   const hazard = hazardBetween(last, own);
   return (
     hazard && hazardConflict(hazard, `etcd ${own} has a known problem with data from etcd ${last}`)
@@ -46,8 +47,8 @@ export function versionOfData(
   { ran, inData }: { readonly ran: string | null; readonly inData: string | null },
 ): string | null {
   if (ran === null || inData === null) return ran ?? inData;
-  const mayGoBack = stepBetween(inData, own) >= 0 && compareVersions(own, '3.5.0') >= 0;
-  return stepBetween(ran, own) < 0 && mayGoBack ? inData : ran;
+  const mayDowngrade = stepBetween(inData, own) >= 0 && compareVersions(own, '3.5.0') >= 0;
+  return stepBetween(ran, own) < 0 && mayDowngrade ? inData : ran;
 }
 
 /**
@@ -77,7 +78,8 @@ export function versionConflictWithCluster(
       remedy: `start e2d with --etcd-version ${minorOf(cluster)}`,
     };
   }
-  if (step > 1) return tooFar(`the cluster runs etcd ${minorOf(cluster)}`, { own, from: cluster });
+  if (step > 1)
+    return skipsMinorVersion(`the cluster runs etcd ${minorOf(cluster)}`, { own, from: cluster });
   return hazardWithMembers(own, members);
 }
 
@@ -110,7 +112,10 @@ export function minorOf(version: string): string {
   return `${major}.${minor}`;
 }
 
-function tooFar(where: string, { own, from }: { own: string; from: string }): VersionConflict {
+function skipsMinorVersion(
+  where: string,
+  { own, from }: { own: string; from: string },
+): VersionConflict {
   const [major, minor] = numbersOf(from);
   return {
     sentence: `${where}, and etcd ${own} is more than one minor version newer`,

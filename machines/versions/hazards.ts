@@ -8,7 +8,7 @@ export interface VersionRange {
 }
 
 /** A known problem of some etcd versions, with its sources. */
-interface Known {
+interface KnownProblem {
   /** Describes what would happen. */
   readonly sentence: string;
   readonly remedy: string;
@@ -26,12 +26,12 @@ export type Operation = 'running' | 'defragmentation' | 'learner' | 'membership'
  * - `notes`: clients can avoid the bug, and no version that e2d installs has fixed it. The
  * preflight mentions it, but `e2d etcd check` passes.
  */
-type Answer = 'blocks' | 'detours' | 'warns' | 'notes';
+type HazardHandling = 'blocks' | 'detours' | 'warns' | 'notes';
 
 /** A known problem when one etcd version follows another, or runs alongside it. */
-export interface UpgradeHazard extends Known {
+export interface UpgradeHazard extends KnownProblem {
   readonly operation: 'upgrade';
-  readonly answer: Answer;
+  readonly answer: HazardHandling;
   /** The versions of the etcd that last ran on the data, or runs in another member. */
   readonly from: VersionRange;
   /** The versions of the etcd that is about to run. */
@@ -39,16 +39,16 @@ export interface UpgradeHazard extends Known {
 }
 
 /** A known problem of an operation on certain etcd versions, regardless of what ran before. */
-export interface OperationHazard extends Known {
+export interface OperationHazard extends KnownProblem {
   readonly operation: Operation;
-  readonly answer: Answer;
+  readonly answer: HazardHandling;
   readonly versions: readonly VersionRange[];
 }
 
 export type Hazard = UpgradeHazard | OperationHazard;
 
 const issue = (number: number) => `https://github.com/etcd-io/etcd/issues/${number}`;
-const change = (number: number) => `https://github.com/etcd-io/etcd/pull/${number}`;
+const pullRequest = (number: number) => `https://github.com/etcd-io/etcd/pull/${number}`;
 
 /** The known hazards. For each operation, the first one that applies is reported. */
 export const hazards: readonly Hazard[] = [
@@ -102,7 +102,7 @@ export const hazards: readonly Hazard[] = [
     ],
     sentence: 'a member whose process was paused may serve stale reads',
     remedy: 'upgrade etcd',
-    sources: [issue(20418), change(21423), change(21421), change(21417)],
+    sources: [issue(20418), pullRequest(21423), pullRequest(21421), pullRequest(21417)],
   },
   {
     operation: 'running',
@@ -114,7 +114,7 @@ export const hazards: readonly Hazard[] = [
     ],
     sentence: 'a member that loses power just after it receives a snapshot may fail to restart',
     remedy: 'let e2d replace the member, which then gets its data from the others',
-    sources: [issue(22340), change(22472), change(22401), change(22378)],
+    sources: [issue(22340), pullRequest(22472), pullRequest(22401), pullRequest(22378)],
   },
   {
     operation: 'running',
@@ -122,7 +122,7 @@ export const hazards: readonly Hazard[] = [
     versions: [{ since: '3.6.0', before: '3.6.4' }],
     sentence: 'a member may fail to restart after learners were promoted and a member was removed',
     remedy: 'upgrade etcd',
-    sources: [issue(20340), change(20387)],
+    sources: [issue(20340), pullRequest(20387)],
   },
   {
     operation: 'running',
@@ -133,7 +133,7 @@ export const hazards: readonly Hazard[] = [
     ],
     sentence: 'a slow watcher may lose events after a compaction, without an error',
     remedy: 'upgrade etcd',
-    sources: [issue(17529), change(17610), change(17612)],
+    sources: [issue(17529), pullRequest(17610), pullRequest(17612)],
   },
   {
     operation: 'running',
@@ -144,7 +144,7 @@ export const hazards: readonly Hazard[] = [
     ],
     sentence: 'the revision of a member may decrease if it crashes during a compaction',
     remedy: 'upgrade etcd',
-    sources: [issue(17780), change(17864), change(17865)],
+    sources: [issue(17780), pullRequest(17864), pullRequest(17865)],
   },
   {
     operation: 'running',
@@ -155,7 +155,7 @@ export const hazards: readonly Hazard[] = [
     ],
     sentence: 'a watcher may miss a deletion if etcd compacts at the revision of that deletion',
     remedy: 'upgrade etcd',
-    sources: [issue(18089), change(18475), change(18474)],
+    sources: [issue(18089), pullRequest(18475), pullRequest(18474)],
   },
   {
     operation: 'running',
@@ -166,7 +166,7 @@ export const hazards: readonly Hazard[] = [
     ],
     sentence: 'a watch that starts at the compaction revision may miss a deletion',
     remedy: 'upgrade etcd',
-    sources: [issue(19179), change(19251), change(19249)],
+    sources: [issue(19179), pullRequest(19251), pullRequest(19249)],
   },
   {
     operation: 'running',
@@ -174,7 +174,7 @@ export const hazards: readonly Hazard[] = [
     versions: [{ since: '3.4.0', before: '3.7.0' }],
     sentence: 'members may diverge if a transaction both writes and reads at a compacted revision',
     remedy: 'do not read at a fixed revision in a transaction that writes',
-    sources: [issue(18667), change(21432)],
+    sources: [issue(18667), pullRequest(21432)],
   },
   {
     operation: 'defragmentation',
@@ -187,7 +187,7 @@ export const hazards: readonly Hazard[] = [
     sentence:
       'defragmentation corrupts the data of a member that receives a snapshot at the same time',
     remedy: 'wait until every member has caught up',
-    sources: [change(20659), change(20653), change(20650)],
+    sources: [pullRequest(20659), pullRequest(20653), pullRequest(20650)],
   },
   {
     operation: 'defragmentation',
@@ -195,7 +195,11 @@ export const hazards: readonly Hazard[] = [
     versions: [{ since: '3.5.0', before: '3.5.6' }],
     sentence: 'a member that crashes during a defragmentation may apply some writes twice',
     remedy: 'upgrade etcd, and compare the members’ data',
-    sources: [change(14685), change(14730), 'https://etcd.io/blog/2025/announcing-etcd-3.6/'],
+    sources: [
+      pullRequest(14685),
+      pullRequest(14730),
+      'https://etcd.io/blog/2025/announcing-etcd-3.6/',
+    ],
   },
   {
     operation: 'learner',
@@ -206,7 +210,7 @@ export const hazards: readonly Hazard[] = [
     ],
     sentence: 'changing a learner’s peer URL makes the member list wrongly show it as a voter',
     remedy: 'wait until it is promoted',
-    sources: [issue(21694), change(21737), change(21736)],
+    sources: [issue(21694), pullRequest(21737), pullRequest(21736)],
   },
   {
     operation: 'membership',
@@ -217,7 +221,7 @@ export const hazards: readonly Hazard[] = [
     ],
     sentence: 'no member can be added while another one is down',
     remedy: 'start or remove the member that is down',
-    sources: [issue(21640), change(21669), change(21667)],
+    sources: [issue(21640), pullRequest(21669), pullRequest(21667)],
   },
   {
     operation: 'rebuild',
@@ -231,6 +235,12 @@ export const hazards: readonly Hazard[] = [
       'etcd --force-new-cluster may leave other members or learners in the member list, or ' +
       'leave a member unable to start',
     remedy: 'run "e2d recover" instead, which creates a new cluster from the data',
-    sources: [issue(20009), issue(20893), change(22688), change(22686), change(22685)],
+    sources: [
+      issue(20009),
+      issue(20893),
+      pullRequest(22688),
+      pullRequest(22686),
+      pullRequest(22685),
+    ],
   },
 ];

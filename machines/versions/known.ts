@@ -27,7 +27,7 @@ export function knownProblemsOf(version: string): readonly Finding[] {
       sources: [source],
     })),
   );
-  const met = hazards.flatMap((hazard) => {
+  const bugs = hazards.flatMap((hazard) => {
     if (hazard.operation === 'upgrade' || hazard.answer === 'detours') return [];
     if (hazard.answer === 'notes') return [];
     const { sentence, sources } = hazard;
@@ -48,7 +48,7 @@ export function knownProblemsOf(version: string): readonly Finding[] {
       sources: [source],
       sentence: `etcd ${minor} reached end of life on ${since}, and gets no bug or security fixes`,
     }));
-  return [...ended, ...vulnerabilities, ...met];
+  return [...ended, ...vulnerabilities, ...bugs];
 }
 
 /** Returns the bugs of a version that clients must avoid. */
@@ -74,18 +74,19 @@ export function nearestSafeVersion(
 ): string | null {
   const [major, minor] = minorOf(version).split('.').map(Number);
   const nearest = [0, 1, 2].map((further) => newestOf(`${major}.${Number(minor) + further}`));
-  const isSound = (one: string | null) => one !== null && knownProblemsOf(one).length === 0;
-  return nearest.find(isSound) ?? null;
+  const hasNoKnownProblems = (one: string | null) =>
+    one !== null && knownProblemsOf(one).length === 0;
+  return nearest.find(hasNoKnownProblems) ?? null;
 }
 
 /** A hazard, and the one of the given versions that it affects. */
-interface Concern {
+interface HazardMatch {
   readonly hazard: OperationHazard;
   readonly version: string;
 }
 
 /** S23: returns the hazard that makes e2d refuse an operation with these versions, or null. */
-export function blockedBy(operation: Operation, versions: readonly string[]): Concern | null {
+export function blockedBy(operation: Operation, versions: readonly string[]): HazardMatch | null {
   for (const hazard of hazards) {
     if (hazard.operation === 'upgrade' || hazard.operation !== operation) continue;
     if (hazard.answer !== 'blocks') continue;

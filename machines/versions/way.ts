@@ -26,10 +26,12 @@ export function versionPathBetween(
   while (now !== to) {
     const minors = stepBetween(now, to);
     const [major, minor] = minorOf(now).split('.').map(Number);
-    const near = `${major}.${Number(minor) + Math.sign(minors)}`;
-    const next = Math.abs(minors) > 1 ? newestOf(near) : to;
+    const adjacentMinor = `${major}.${Number(minor) + Math.sign(minors)}`;
+    const next = Math.abs(minors) > 1 ? newestOf(adjacentMinor) : to;
     if (next === null)
-      return refused(`the change must pass through etcd ${near}, but no release of it is known`);
+      return refused(
+        `the change must pass through etcd ${adjacentMinor}, but no release of it is known`,
+      );
     if (minors < 0 && !hasDowngrade(now, next))
       return refused(downgradeUnsupportedMessage(now, next));
     const newestPatch = newestOf(minorOf(now));
@@ -38,8 +40,10 @@ export function versionPathBetween(
       isHazard &&
       (newestPatch === null || hazardBetween(newestPatch, next) !== null || newestPatch === now)
     ) {
-      const misfit = versionConflictWithData(next, now);
-      return refused(misfit?.sentence ?? `etcd ${now} cannot be changed directly to etcd ${next}`);
+      const conflict = versionConflictWithData(next, now);
+      return refused(
+        conflict?.sentence ?? `etcd ${now} cannot be changed directly to etcd ${next}`,
+      );
     }
     now = isHazard && newestPatch !== null ? newestPatch : next;
     versions.push(now);

@@ -1,6 +1,6 @@
 import type { Effects } from '../runtime/driver.ts';
 import type { NodeResources } from '../runtime/resources.ts';
-import { storeOf } from './snapshots/store-of.ts';
+import { requireBackupStore } from './snapshots/store-of.ts';
 import { takeSnapshot } from './snapshots/take-snapshot.ts';
 
 export function backupEffects(resources: NodeResources) {
@@ -9,10 +9,10 @@ export function backupEffects(resources: NodeResources) {
     takeSnapshot: (request, signal) => takeSnapshot(resources, request, signal),
     storeChanges: ({ areLast = false, lineage }, signal) => {
       const owner = lineage === undefined ? undefined : { lineage, endpoint: resources.own };
-      return storeOf(host).storeChanges(signal, { areLast, owner });
+      return requireBackupStore(host).storeChanges(signal, { areLast, owner });
     },
-    thinStore: ({ lineage }, signal) => storeOf(host).prune(lineage, signal),
-    readProofs: ({ lineage }, signal) => storeOf(host).proofs(lineage, signal),
-    proveSnapshot: ({ snapshotId }, signal) => storeOf(host).prove(snapshotId, signal),
+    thinStore: ({ lineage }, signal) => requireBackupStore(host).prune(lineage, signal),
+    readProofs: ({ lineage }, signal) => requireBackupStore(host).proofs(lineage, signal),
+    proveSnapshot: ({ snapshotId }, signal) => requireBackupStore(host).prove(snapshotId, signal),
   } satisfies Partial<Effects>;
 }

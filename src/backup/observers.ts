@@ -31,9 +31,7 @@ function observeStore(
     abortable$(async (signal) =>
       withCleanShutdown(await snapshots.read(lineages, signal), host.shutdown, signal),
     ).pipe(
-      catchError((problem) =>
-        of({ fact: 'unreadable', sentence: toFault(problem).message } as const),
-      ),
+      catchError((error) => of({ fact: 'unreadable', sentence: toFault(error).message } as const)),
     );
   return repeatProbe$({ everyMs$: of(storeReadEveryMs), scheduler }, read).pipe(
     distinctUntilChanged((a, b) => isDeepStrictEqual(a, b)),

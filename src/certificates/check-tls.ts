@@ -5,10 +5,10 @@ import { inspectDataDir } from '../etcd/data-dir/own-data.ts';
 import { isEtcdOn } from '../etcd/process/adopt.ts';
 import type { Log } from '../log/create-log.ts';
 import {
-  examine,
-  examineAuthorities,
-  type Flaw,
-  type FlawCode,
+  type CertificateProblem,
+  type CertificateProblemCode,
+  checkCaBundle,
+  checkCertificate,
   type PemFile,
   type Purpose,
 } from '../pki/examine.ts';
@@ -16,11 +16,15 @@ import { hostOf } from '../runtime/host-of.ts';
 import { renewExpired } from './renewal.ts';
 
 /** Time-related problems, which a renewed file or a corrected clock can fix. */
-const timeRelatedFlaws: readonly FlawCode[] = ['expired', 'expired-authority', 'not-yet-valid'];
+const timeRelatedCodes: readonly CertificateProblemCode[] = [
+  'expired',
+  'expired-authority',
+  'not-yet-valid',
+];
 
 /** Checks whether a problem can be fixed only by replacing files. */
-export function isLasting({ code }: Flaw): boolean {
-  return !timeRelatedFlaws.includes(code);
+export function isPermanentProblem({ code }: CertificateProblem): boolean {
+  return !timeRelatedCodes.includes(code);
 }
 
 interface TlsInputs {
@@ -39,15 +43,18 @@ export async function checkTls(config: NodeConfig, { log, now }: TlsInputs): Pro
   const { tls, urls } = config;
   if (tls === null) return;
   const hasData = (await inspectDataDir(config.dataDir)).data.kind !== 'none';
-  const preventing = (found: Flaws) => (hasData ? found.ofEtcd : allOf(found));
-  let flaws = await flawsIn(tls, urls, now);
-  if (preventing(flaws).some(isLasting)) throw refused(allOf(flaws));
-  if (allOf(flaws).length > 0 && (await renewExpiredCertificates(config, { log, now }))) {
-    flaws = await flawsIn(tls, urls, now);
+  const blockingProblems = (found: TlsProblems) => (hasData ? found.ofEtcd : allProblems(found));
+  let problems = await findProblems(tls, urls, now);
+  if (blockingProblems(problems).some(isPermanentProblem))
+    throw tlsRefusedError(allProblems(problems));
+  if (allProblems(problems).length > 0 && (await renewExpiredCertificates(config, { log, now }))) {
+    problems = await findProblems(tls, urls, now);
   }
-  const isPrevented = preventing(flaws).length > 0;
-  if (isPrevented && !(await isEtcdOn(config.dataDir))) throw outOfDate(allOf(flaws));
-  for (const { sentence, remedy, code } of allOf(flaws)) log.error({ code, remedy }, sentence);
+  const isBlocked = blockingProblems(problems).length > 0;
+  if (isBlocked && !(await isEtcdOn(config.dataDir)))
+    throw tlsOutOfDateError(allProblems(problems));
+  for (const { sentence, remedy, code } of allProblems(problems))
+    log.error({ code, remedy }, sentence);
 }
 
 /**
@@ -59,12 +66,12 @@ async function renewExpiredCertificates(
   { log, now }: TlsInputs,
 ): Promise<boolean> {
   if (tls === null) return false;
-  const late = await renewExpired({ tls, caKeyFile, now }).catch((problem: unknown) => {
-    log.warn(`Cannot renew the certificates: ${textOf(problem)}`);
+  const renewed = await renewExpired({ tls, caKeyFile, now }).catch((error: unknown) => {
+    log.warn(`Cannot renew the certificates: ${textOf(error)}`);
     return [];
   });
-  if (late.length === 0) return false;
-  log.warn(`Renewed the expired certificates (${late.join(', ')}) with --ca-key.`);
+  if (renewed.length === 0) return false;
+  log.warn(`Renewed the expired certificates (${renewed.join(', ')}) with --ca-key.`);
   return true;
 }
 
@@ -76,52 +83,60 @@ async function renewExpiredCertificates(
 export async function checkClientTls(tls: TlsFiles | null, now: Date): Promise<void> {
   if (tls === null) return;
   const authorities = await pemFile(tls.caCertFile);
-  const found = await flawsOf({ ...asClient, pair: tls.client, authorities }, now);
-  const flaws = [...examineAuthorities(authorities), ...(tls.clientCertAuth ? found : [])];
-  if (flaws.some(isLasting)) throw refused(flaws);
-  if (flaws.length > 0) throw outOfDate(flaws);
+  const found = await checkKeyPair({ ...asClient, pair: tls.client, authorities }, now);
+  const problems = [...checkCaBundle(authorities), ...(tls.clientCertAuth ? found : [])];
+  if (problems.some(isPermanentProblem)) throw tlsRefusedError(problems);
+  if (problems.length > 0) throw tlsOutOfDateError(problems);
 }
 
 /** Problems with a node's TLS files, split into etcd's files and e2d's client certificate. */
-interface Flaws {
-  readonly ofEtcd: readonly Flaw[];
-  readonly ofClient: readonly Flaw[];
+interface TlsProblems {
+  readonly ofEtcd: readonly CertificateProblem[];
+  readonly ofClient: readonly CertificateProblem[];
 }
 
 /** Returns all problems with a node's TLS files, without duplicates. */
-export async function tlsFlaws(tls: TlsFiles, urls: EtcdUrls, now: Date): Promise<readonly Flaw[]> {
-  return allOf(await flawsIn(tls, urls, now));
+export async function tlsProblems(
+  tls: TlsFiles,
+  urls: EtcdUrls,
+  now: Date,
+): Promise<readonly CertificateProblem[]> {
+  return allProblems(await findProblems(tls, urls, now));
 }
 
-function allOf({ ofEtcd, ofClient }: Flaws): readonly Flaw[] {
-  return [...new Map([...ofEtcd, ...ofClient].map((flaw) => [flaw.sentence, flaw])).values()];
+function allProblems({ ofEtcd, ofClient }: TlsProblems): readonly CertificateProblem[] {
+  return [
+    ...new Map(
+      [...ofEtcd, ...ofClient].map((tlsProblem) => [tlsProblem.sentence, tlsProblem]),
+    ).values(),
+  ];
 }
 
-async function flawsIn(tls: TlsFiles, urls: EtcdUrls, now: Date): Promise<Flaws> {
-  const [authorities, peerAuthorities] = await Promise.all([
+async function findProblems(tls: TlsFiles, urls: EtcdUrls, now: Date): Promise<TlsProblems> {
+  const [authorities, peerCas] = await Promise.all([
     pemFile(tls.caCertFile),
     pemFile(tls.peerCaCertFile),
   ]);
-  const parts: readonly Part[] = [
+  const checks: readonly KeyPairCheck[] = [
     { pair: tls.server, authorities, purposes: ['server'], hosts: [hostOf(urls.clientAdvertise)] },
     {
       pair: tls.peer,
-      authorities: peerAuthorities,
+      authorities: peerCas,
       purposes: ['server', 'client'],
       hosts: [hostOf(urls.peerAdvertise)],
     },
   ];
-  const found = await Promise.all(parts.map((part) => flawsOf(part, now)));
+  const found = await Promise.all(checks.map((check) => checkKeyPair(check, now)));
   const ofEtcd = [
-    ...examineAuthorities(authorities),
-    ...(tls.peerCaCertFile === tls.caCertFile ? [] : examineAuthorities(peerAuthorities)),
+    ...checkCaBundle(authorities),
+    ...(tls.peerCaCertFile === tls.caCertFile ? [] : checkCaBundle(peerCas)),
     ...found.flat(),
   ];
-  const own = { ...asClient, pair: tls.client, authorities };
-  return { ofEtcd, ofClient: tls.clientCertAuth ? await flawsOf(own, now) : [] };
+  const clientCheck = { ...asClient, pair: tls.client, authorities };
+  return { ofEtcd, ofClient: tls.clientCertAuth ? await checkKeyPair(clientCheck, now) : [] };
 }
 
-interface Part {
+interface KeyPairCheck {
   readonly pair: KeyPairFiles;
   readonly authorities: PemFile;
   readonly purposes: readonly Purpose[];
@@ -130,30 +145,39 @@ interface Part {
 
 const asClient = { purposes: ['client'], hosts: [] } as const;
 
-async function flawsOf({ pair, ...rest }: Part, now: Date): Promise<readonly Flaw[]> {
+async function checkKeyPair(
+  { pair, ...rest }: KeyPairCheck,
+  now: Date,
+): Promise<readonly CertificateProblem[]> {
   const [certificate, key] = await Promise.all([pemFile(pair.certFile), pemFile(pair.keyFile)]);
-  return examine({ certificate, key, ...rest, now });
+  return checkCertificate({ certificate, key, ...rest, now });
 }
 
 async function pemFile(path: string): Promise<PemFile> {
   return { path, pem: await readTlsFile(path) };
 }
 
-function refused(flaws: readonly Flaw[]): E2dError {
-  return new E2dError(told(flaws), { code: 'E2D_TLS_REFUSED', remedy: remedies(flaws) });
+function tlsRefusedError(problems: readonly CertificateProblem[]): E2dError {
+  return new E2dError(describeProblems(problems), {
+    code: 'E2D_TLS_REFUSED',
+    remedy: remedies(problems),
+  });
 }
 
-function outOfDate(flaws: readonly Flaw[]): E2dError {
-  return new E2dError(told(flaws), { code: 'E2D_TLS_OUT_OF_DATE', remedy: remedies(flaws) });
+function tlsOutOfDateError(problems: readonly CertificateProblem[]): E2dError {
+  return new E2dError(describeProblems(problems), {
+    code: 'E2D_TLS_OUT_OF_DATE',
+    remedy: remedies(problems),
+  });
 }
 
-function told(flaws: readonly Flaw[]): string {
-  const [only] = flaws;
-  if (flaws.length === 1 && only !== undefined) return only.sentence;
-  const list = flaws.map(({ sentence }) => `\n  - ${sentence}`).join('');
-  return `The certificates have ${flaws.length} problems:${list}`;
+function describeProblems(problems: readonly CertificateProblem[]): string {
+  const [only] = problems;
+  if (problems.length === 1 && only !== undefined) return only.sentence;
+  const list = problems.map(({ sentence }) => `\n  - ${sentence}`).join('');
+  return `The certificates have ${problems.length} problems:${list}`;
 }
 
-function remedies(flaws: readonly Flaw[]): string {
-  return [...new Set(flaws.map(({ remedy }) => remedy))].join(' ');
+function remedies(problems: readonly CertificateProblem[]): string {
+  return [...new Set(problems.map(({ remedy }) => remedy))].join(' ');
 }

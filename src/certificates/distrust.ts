@@ -6,9 +6,9 @@ import { textOf } from '../errors/e2d-error.ts';
 import type { Log } from '../log/create-log.ts';
 import { refusedCertificates } from './trusted-authorities.ts';
 
-const lookEveryMs = 10_000;
+const checkIntervalMs = 10_000;
 
-export interface CertificateRejectionParts {
+export interface CertificateRejectionDeps {
   readonly tls: TlsFiles;
   /** Returns the nodes that have quorum while our own etcd has none. */
   readonly witnesses: () => readonly Peer[];
@@ -33,10 +33,10 @@ export function watchCertificateRejection({
   witnesses,
   clock,
   log,
-}: CertificateRejectionParts): CertificateRejectionWatch {
-  let told: string | null = null;
-  let distrusted: readonly Peer[] = [];
-  const look = async (signal: AbortSignal) => {
+}: CertificateRejectionDeps): CertificateRejectionWatch {
+  let message: string | null = null;
+  let rejectedPeers: readonly Peer[] = [];
+  const check = async (signal: AbortSignal) => {
     const { sentence, peers } = await findCertificateRejection(witnesses(), tls, signal).catch(
       (problem) => ({
         sentence: textOf(problem),
@@ -44,13 +44,13 @@ export function watchCertificateRejection({
       }),
     );
     signal.throwIfAborted();
-    if (sentence !== null && sentence !== told) log.warn({ rule: 'S18' }, `${sentence}.`);
-    told = sentence;
-    distrusted = peers;
-    return lookEveryMs;
+    if (sentence !== null && sentence !== message) log.warn({ rule: 'S18' }, `${sentence}.`);
+    message = sentence;
+    rejectedPeers = peers;
+    return checkIntervalMs;
   };
-  const { stop } = startPolling(look, { clock, firstAfterMs: lookEveryMs });
-  return { stop, warnings: () => (told === null ? [] : [told]), peers: () => distrusted };
+  const { stop } = startPolling(check, { clock, firstAfterMs: checkIntervalMs });
+  return { stop, warnings: () => (message === null ? [] : [message]), peers: () => rejectedPeers };
 }
 
 /**
@@ -73,12 +73,12 @@ async function findCertificateRejection(
   const [first] = failed;
   if (first === undefined) return { sentence: null, peers };
   const { id, url, problem, refusedBy } = first;
-  const told =
+  const message =
     refusedBy === 'this'
       ? `this node rejects the certificate of ${id} at ${url}`
       : `${id} at ${url} rejects this node's certificate`;
   const sentence =
-    `${told} (${problem}). If the CA was rotated while this node was down, install the current ` +
+    `${message} (${problem}). If the CA was rotated while this node was down, install the current ` +
     'CA and certificates signed by it';
   return { sentence, peers };
 }

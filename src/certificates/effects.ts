@@ -1,11 +1,11 @@
-import { endOf } from '../clock/end-of.ts';
+import { rejectOnAbort } from '../clock/end-of.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
 export function certificateEffects({ host: { certificates } }: NodeResources) {
   return {
     publishCertificates: ({ member }, signal) =>
-      certificates?.publish(member, signal) ?? endOf(signal),
+      certificates?.publish(member, signal) ?? rejectOnAbort(signal),
     renewCertificates: async ({ roles }) => {
       await certificates?.renew(roles);
       return null;

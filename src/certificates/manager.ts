@@ -11,28 +11,28 @@ import type { EtcdUrls, TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { exhaustMapThenLatest } from '../etcd/probes/repeat-probe.ts';
 import type { CertificateManager, OwnMember } from '../runtime/host.ts';
-import { isLasting, tlsFlaws } from './check-tls.ts';
+import { isPermanentProblem, tlsProblems } from './check-tls.ts';
 import { dueForRenewal, renewCertificates } from './renewal.ts';
 import type { RotationFollower } from './rotation/follow-rotation.ts';
 import {
   dialTimeoutMs,
   digestOf,
   examineTrust,
-  readAuthorities,
+  readTrustedCas,
   refusedCertificates,
-  type TrustedAuthorities,
+  type TrustedCas,
 } from './trusted-authorities.ts';
-import { keepUserRegistered, type UserParts } from './user-register.ts';
+import { keepUserRegistered, type UserRegistrationDeps } from './user-register.ts';
 import type { CertificateWatch } from './watch.ts';
 
-export interface ManagerParts {
+export interface CertificateManagerDeps {
   readonly tls: TlsFiles;
   readonly caKeyFile: string | null;
   readonly watch: Pick<CertificateWatch, 'looks$' | 'warnings'>;
   readonly follower: Pick<RotationFollower, 'demand$' | 'run' | 'follow'>;
   readonly clock: Clock;
   /** Null if e2d presents no client certificate, so that no CN identifies it as an etcd user. */
-  readonly user: UserParts | null;
+  readonly user: UserRegistrationDeps | null;
   /** Returns this node's URLs, and the other members as last seen. */
   readonly cluster: () => KnownMembers;
 }
@@ -46,23 +46,23 @@ export interface KnownMembers {
 
 /** Manages the certificate files of a real host. */
 export class FileCertificateManager implements CertificateManager {
-  readonly #parts: ManagerParts;
+  readonly #parts: CertificateManagerDeps;
   /** The CAs that the running etcd was started with, or null if unknown. */
-  #inEtcd: TrustedAuthorities | null = null;
+  #etcdCas: TrustedCas | null = null;
   #problem: string | null = null;
   #renewals = 0;
 
-  constructor(parts: ManagerParts) {
+  constructor(parts: CertificateManagerDeps) {
     this.#parts = parts;
   }
 
   /** Must be called for every etcd that is started or adopted. */
-  noteStarted(authorities: TrustedAuthorities | null): void {
-    this.#inEtcd = authorities;
+  noteStarted(authorities: TrustedCas | null): void {
+    this.#etcdCas = authorities;
   }
 
-  get inEtcd(): TrustedAuthorities | null {
-    return this.#inEtcd;
+  get inEtcd(): TrustedCas | null {
+    return this.#etcdCas;
   }
 
   warnings(): readonly string[] {
@@ -86,12 +86,12 @@ export class FileCertificateManager implements CertificateManager {
 
   async publish(member: OwnMember, signal: AbortSignal): Promise<never> {
     const { follower, user } = this.#parts;
-    const kept = user === null ? [] : [keepUserRegistered(user, member, signal)];
-    return Promise.race([follower.run(signal), ...kept]);
+    const userTasks = user === null ? [] : [keepUserRegistered(user, member, signal)];
+    return Promise.race([follower.run(signal), ...userTasks]);
   }
 
   async renew(roles: readonly string[]): Promise<void> {
-    await renewCertificates(roles, this.#now());
+    await renewCertificates(roles, this.#renewalInputs());
     this.#renewals += 1;
   }
 
@@ -102,10 +102,10 @@ export class FileCertificateManager implements CertificateManager {
   /** S14: with invalid files, etcd would not restart, or its peers would reject it. */
   async examineTrust(members: readonly Member[], signal: AbortSignal): Promise<TrustReport> {
     const { tls, cluster, clock } = this.#parts;
-    const [flaw] = await tlsFlaws(tls, cluster().urls, clock.wallTime());
-    const report = await examineTrust(members, { tls, inEtcd: this.#inEtcd, signal });
-    if (flaw === undefined) return report;
-    const sentence = `${flaw.sentence} ${flaw.remedy}`.replace(/\.$/, '');
+    const [tlsProblem] = await tlsProblems(tls, cluster().urls, clock.wallTime());
+    const report = await examineTrust(members, { tls, inEtcd: this.#etcdCas, signal });
+    if (tlsProblem === undefined) return report;
+    const sentence = `${tlsProblem.sentence} ${tlsProblem.remedy}`.replace(/\.$/, '');
     return { ...report, refusal: { rule: 'S14', sentence } };
   }
 
@@ -116,15 +116,20 @@ export class FileCertificateManager implements CertificateManager {
   async #read(rotation: RotationDemand): Promise<CertificateReading | null> {
     const { tls } = this.#parts;
     try {
-      const [due, inFiles] = await Promise.all([dueForRenewal(this.#now()), readAuthorities(tls)]);
+      const [due, inFiles] = await Promise.all([
+        dueForRenewal(this.#renewalInputs()),
+        readTrustedCas(tls),
+      ]);
       this.#problem = null;
-      const inEtcd = this.#inEtcd === null ? unknownTrust(rotation) : digestOf(this.#inEtcd);
+      const inEtcd = this.#etcdCas === null ? unknownTrust(rotation) : digestOf(this.#etcdCas);
       const needsCare = this.#parts.watch.warnings().length > 0 ? { needsCare: true as const } : {};
       const reading = { due, rotation, inFiles: digestOf(inFiles), inEtcd, ...needsCare };
-      const isNews = inEtcd !== null && inEtcd !== reading.inFiles;
-      return isNews && (await this.#wouldBeAlone()) ? { ...reading, refusesOthers: true } : reading;
-    } catch (problem) {
-      this.#problem = `cannot check or renew the certificates: ${textOf(problem)}`;
+      const hasCaChanged = inEtcd !== null && inEtcd !== reading.inFiles;
+      return hasCaChanged && (await this.#wouldLackQuorum())
+        ? { ...reading, refusesOthers: true }
+        : reading;
+    } catch (error) {
+      this.#problem = `cannot check or renew the certificates: ${textOf(error)}`;
       return null;
     }
   }
@@ -135,18 +140,18 @@ export class FileCertificateManager implements CertificateManager {
    * rejecting (S1), because the files may be partly replaced on all nodes while etcd still uses the
    * old ones.
    */
-  async #wouldBeAlone(): Promise<boolean> {
+  async #wouldLackQuorum(): Promise<boolean> {
     const { cluster, tls, clock } = this.#parts;
     const { urls, others, size } = cluster();
-    const flaws = await tlsFlaws(tls, urls, clock.wallTime());
-    if (flaws.some(isLasting)) return true;
+    const problems = await tlsProblems(tls, urls, clock.wallTime());
+    if (problems.some(isPermanentProblem)) return true;
     const signal = deadline(dialTimeoutMs);
     const asPeers = others.map(({ id, peerUrls }) => ({ id, peerUrls, clientUrls: [] }));
     const refused = new Set((await refusedCertificates(asPeers, { tls, signal })).map((r) => r.id));
     return 1 + others.length - refused.size < quorumOf(size);
   }
 
-  #now() {
+  #renewalInputs() {
     const { tls, caKeyFile, clock } = this.#parts;
     return { tls, caKeyFile, now: clock.wallTime() };
   }

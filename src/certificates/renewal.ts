@@ -3,11 +3,11 @@ import { readFile } from 'node:fs/promises';
 import type { KeyPairFiles, TlsFiles } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { Authority } from '../pki/authority.ts';
-import { withLeaf, writeFiles } from '../pki/certificate-files.ts';
-import { pkiFailure } from '../pki/failure.ts';
+import { replaceLeaf, writeFiles } from '../pki/certificate-files.ts';
+import { pkiError } from '../pki/failure.ts';
 import { type Certificate, readCertificates } from '../pki/read-certificates.ts';
 
-export interface RenewalParts {
+export interface RenewalInputs {
   readonly tls: TlsFiles;
   /** Null if the CA key is not available, which disables renewal. */
   readonly caKeyFile: string | null;
@@ -39,19 +39,19 @@ function nodeCertificates({
     keyFile,
     caFile,
   });
-  const leafs = [
+  const leaves = [
     leaf('server', server, caCertFile),
     leaf('peer', peer, peerCaCertFile),
     leaf('client', client, caCertFile),
   ];
-  return leafs.filter(({ path }, at) => leafs.findIndex((one) => one.path === path) === at);
+  return leaves.filter(({ path }, at) => leaves.findIndex((one) => one.path === path) === at);
 }
 
 /**
  * Returns the roles whose certificate is past two thirds of its lifetime and can be extended here.
  * Also includes certificates that are not valid yet, because the clock was ahead at their renewal.
  */
-export async function dueForRenewal(parts: RenewalParts): Promise<readonly string[]> {
+export async function dueForRenewal(parts: RenewalInputs): Promise<readonly string[]> {
   return (await certificatesDue(parts)).map(({ role }) => role);
 }
 
@@ -59,11 +59,11 @@ export async function dueForRenewal(parts: RenewalParts): Promise<readonly strin
  * Renews certificates that expired while e2d was down, or that are not valid yet, so that they do
  * not lock the node out. Returns their roles. Other problems are left to the TLS checks.
  */
-export async function renewExpired(parts: RenewalParts): Promise<readonly string[]> {
-  const due = await certificatesDue(parts).catch((): readonly (Leaf & Life)[] => []);
-  const late = due.filter((one) => !isValid(one, parts.now)).map(({ role }) => role);
-  await renewCertificates(late, parts);
-  return late;
+export async function renewExpired(parts: RenewalInputs): Promise<readonly string[]> {
+  const due = await certificatesDue(parts).catch((): readonly (Leaf & ValidityPeriod)[] => []);
+  const invalidRoles = due.filter((one) => !isValid(one, parts.now)).map(({ role }) => role);
+  await renewCertificates(invalidRoles, parts);
+  return invalidRoles;
 }
 
 /**
@@ -71,34 +71,34 @@ export async function renewExpired(parts: RenewalParts): Promise<readonly string
  * renew, because the CA key is not available or the CA expires no later than they do.
  */
 export async function renewalTimes(
-  parts: Omit<RenewalParts, 'now'>,
+  parts: Omit<RenewalInputs, 'now'>,
 ): Promise<ReadonlyMap<string, Date>> {
-  const leafs = await certificatesDue({ ...parts, now: endOfTime });
-  return new Map(leafs.map((leaf) => [leaf.path, renewalTimeOf(leaf)]));
+  const leaves = await certificatesDue({ ...parts, now: maxDate });
+  return new Map(leaves.map((leaf) => [leaf.path, renewalTimeOf(leaf)]));
 }
 
 /** The largest valid date. Every certificate is due by then. */
-const endOfTime = new Date(8.64e15);
+const maxDate = new Date(8.64e15);
 
-type Life = Pick<Certificate, 'notBefore' | 'notAfter'>;
+type ValidityPeriod = Pick<Certificate, 'notBefore' | 'notAfter'>;
 
 /**
  * Returns the certificates that are due. Skips those whose CA expires no later than they do,
  * because renewal would not extend them.
  */
-async function certificatesDue(parts: RenewalParts): Promise<readonly (Leaf & Life)[]> {
+async function certificatesDue(parts: RenewalInputs): Promise<readonly (Leaf & ValidityPeriod)[]> {
   if (parts.caKeyFile === null) return [];
-  const due: (Leaf & Life)[] = [];
+  const due: (Leaf & ValidityPeriod)[] = [];
   for (const leaf of nodeCertificates(parts.tls)) {
     const pem = await readFile(leaf.path, 'utf8');
     const [certificate] = readCertificates(pem);
     if (certificate === undefined) continue;
     const { notBefore, notAfter } = certificate;
-    const isOfTheFuture = notBefore > parts.now;
-    if (!isOfTheFuture && parts.now < renewalTimeOf(certificate)) continue;
-    const authority = await authorityFor(leaf, parts);
-    if (!authority?.hasSigned(pem)) continue;
-    if (isOfTheFuture || authority.notAfter > notAfter) due.push({ ...leaf, notBefore, notAfter });
+    const isNotYetValid = notBefore > parts.now;
+    if (!isNotYetValid && parts.now < renewalTimeOf(certificate)) continue;
+    const ca = await openCaFor(leaf, parts);
+    if (!ca?.hasSigned(pem)) continue;
+    if (isNotYetValid || ca.notAfter > notAfter) due.push({ ...leaf, notBefore, notAfter });
   }
   return due;
 }
@@ -111,11 +111,11 @@ async function certificatesDue(parts: RenewalParts): Promise<readonly (Leaf & Li
  */
 export async function renewCertificates(
   roles: readonly string[],
-  parts: RenewalParts,
+  parts: RenewalInputs,
 ): Promise<void> {
   for (const leaf of nodeCertificates(parts.tls).filter(({ role }) => roles.includes(role))) {
-    const authority = await authorityFor(leaf, parts);
-    if (authority === null) {
+    const ca = await openCaFor(leaf, parts);
+    if (ca === null) {
       throw new E2dError(`This node does not have the private key of ${leaf.caFile}.`, {
         code: 'E2D_PKI_AUTHORITY',
         remedy: 'Pass it with --ca-key, or run "e2d pki renew" to renew the certificates.',
@@ -123,11 +123,11 @@ export async function renewCertificates(
     }
     const old = await readFile(leaf.path, 'utf8');
     // During a CA rotation, the file may already hold a certificate from the new CA.
-    if (!authority.hasSigned(old)) continue;
+    if (!ca.hasSigned(old)) continue;
     const trusted = await readFile(leaf.caFile, 'utf8');
-    const { certificate } = authority.reissue(old, { trusted, now: parts.now });
+    const { certificate } = ca.reissue(old, { trusted, now: parts.now });
     await refuseKeyMismatch(certificate, leaf);
-    const content = withLeaf(old, certificate);
+    const content = replaceLeaf(old, certificate);
     await writeFiles([{ path: leaf.path, content, kind: 'certificate' }]);
   }
 }
@@ -136,14 +136,14 @@ export async function renewCertificates(
 async function refuseKeyMismatch(certificate: string, { path, keyFile }: Leaf): Promise<void> {
   const key = createPrivateKey(await readFile(keyFile));
   if (new X509Certificate(certificate).checkPrivateKey(key)) return;
-  throw pkiFailure('E2D_PKI_FILE', `Cannot renew ${path}: it does not match the key ${keyFile}.`);
+  throw pkiError('E2D_PKI_FILE', `Cannot renew ${path}: it does not match the key ${keyFile}.`);
 }
 
-function isValid({ notBefore, notAfter }: Life, now: Date): boolean {
+function isValid({ notBefore, notAfter }: ValidityPeriod, now: Date): boolean {
   return notBefore <= now && now < notAfter;
 }
 
-function renewalTimeOf({ notBefore, notAfter }: Life): Date {
+function renewalTimeOf({ notBefore, notAfter }: ValidityPeriod): Date {
   const [from, to] = [notBefore.getTime(), notAfter.getTime()];
   return new Date(from + (to - from) * renewAfterFraction);
 }
@@ -152,9 +152,9 @@ function renewalTimeOf({ notBefore, notAfter }: Life): Date {
  * Opens a certificate's CA. Returns null if this node's CA key matches no CA in the file. The
  * signing code is loaded on demand, because nodes need it only months after starting, or never.
  */
-async function authorityFor(
+async function openCaFor(
   { caFile }: Leaf,
-  { caKeyFile }: RenewalParts,
+  { caKeyFile }: RenewalInputs,
 ): Promise<Authority | null> {
   if (caKeyFile === null) return null;
   const [certificate, key] = await Promise.all([
@@ -164,8 +164,8 @@ async function authorityFor(
   const { openAuthority } = await import('../pki/authority.ts');
   try {
     return openAuthority({ certificate, key });
-  } catch (problem) {
-    if (problem instanceof E2dError && problem.code === 'E2D_PKI_AUTHORITY') return null;
-    throw problem;
+  } catch (error) {
+    if (error instanceof E2dError && error.code === 'E2D_PKI_AUTHORITY') return null;
+    throw error;
   }
 }

@@ -9,10 +9,10 @@ import type { EtcdArgumentsInput } from '../etcd/flags/etcd-arguments.ts';
  */
 export function etcdTlsFlags(tls: TlsFiles | null): Pick<EtcdArgumentsInput, 'tls'> {
   if (tls === null) return {};
-  const asked = tls.clientCertAuth ? { trustedCaFile: tls.caCertFile } : {};
+  const clientAuth = tls.clientCertAuth ? { trustedCaFile: tls.caCertFile } : {};
   return {
     tls: {
-      client: { ...tls.server, ...asked },
+      client: { ...tls.server, ...clientAuth },
       peer: { ...tls.peer, trustedCaFile: tls.peerCaCertFile },
     },
   };

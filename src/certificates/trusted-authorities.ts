@@ -8,7 +8,7 @@ import { systemClock } from '../clock/clock.ts';
 import type { KeyPairFiles, TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { readTlsFile } from '../errors/tls-file.ts';
-import { examine } from '../pki/examine.ts';
+import { checkCertificate } from '../pki/examine.ts';
 import { toPem } from '../pki/pem.ts';
 import { readCertificates } from '../pki/read-certificates.ts';
 import { hostOf } from '../runtime/host-of.ts';
@@ -17,7 +17,7 @@ import { hostOf } from '../runtime/host-of.ts';
  * The SHA-256 fingerprints of the CAs that an etcd trusts. `clients` is empty if etcd does not
  * require client certificates.
  */
-export interface TrustedAuthorities {
+export interface TrustedCas {
   readonly clients: readonly string[];
   readonly peers: readonly string[];
 }
@@ -26,7 +26,7 @@ export interface TrustedAuthorities {
 export const dialTimeoutMs = 2_000;
 
 /** Reads the CAs that etcd would trust if it started now. Rejects if a file cannot be read. */
-export async function readAuthorities(tls: TlsFiles): Promise<TrustedAuthorities> {
+export async function readTrustedCas(tls: TlsFiles): Promise<TrustedCas> {
   const [clients, peers] = await Promise.all([
     tls.clientCertAuth ? readFingerprints(tls.caCertFile) : [],
     readFingerprints(tls.peerCaCertFile),
@@ -35,7 +35,7 @@ export async function readAuthorities(tls: TlsFiles): Promise<TrustedAuthorities
 }
 
 /** Returns a digest of the CAs that does not depend on their order. */
-export function digestOf({ clients, peers }: TrustedAuthorities): string {
+export function digestOf({ clients, peers }: TrustedCas): string {
   const text = JSON.stringify([[...clients].sort(), [...peers].sort()]);
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }
@@ -51,19 +51,19 @@ async function readFingerprints(path: string): Promise<readonly string[]> {
  */
 export async function examineTrust(
   members: readonly Member[],
-  { inEtcd, ...dialling }: TlsProbeOptions & { readonly inEtcd: TrustedAuthorities | null },
+  { inEtcd, ...probeOptions }: TlsProbeOptions & { readonly inEtcd: TrustedCas | null },
 ): Promise<TrustReport> {
-  const meetings = await meet(members, dialling);
+  const results = await probeMembers(members, probeOptions);
   const isNew = ({ hasAnswered, authorities }: TlsProbeResult) =>
     hasAnswered && !authorities.some((one) => inEtcd?.peers.includes(one) ?? true);
-  const first = meetings.find(isRefusal);
+  const first = results.find(isRefusal);
   return {
-    refusal: first === undefined ? null : { rule: 'S14', sentence: sentenceOn(first) },
-    trustedAnew: meetings.filter(isNew).map(({ id }) => id),
+    refusal: first === undefined ? null : { rule: 'S14', sentence: rejectionMessage(first) },
+    trustedAnew: results.filter(isNew).map(({ id }) => id),
   };
 }
 
-function sentenceOn({ id, url, problem, refusedBy }: RefusedCertificate): string {
+function rejectionMessage({ id, url, problem, refusedBy }: RefusedCertificate): string {
   return refusedBy === 'this'
     ? `the new CAs reject the certificate of member ${id} at ${url}: ${problem}`
     : `member ${id} at ${url} rejects this node's current certificate: ${problem}`;
@@ -90,8 +90,8 @@ interface TlsProbeResult {
 
 type RefusedCertificate = TlsProbeResult & { readonly problem: string };
 
-function isRefusal(meeting: TlsProbeResult): meeting is RefusedCertificate {
-  return meeting.problem !== null;
+function isRefusal(result: TlsProbeResult): result is RefusedCertificate {
+  return result.problem !== null;
 }
 
 /**
@@ -100,12 +100,12 @@ function isRefusal(meeting: TlsProbeResult): meeting is RefusedCertificate {
  */
 export async function refusedCertificates(
   members: readonly Pick<Member, 'id' | 'peerUrls' | 'clientUrls'>[],
-  dialling: TlsProbeOptions,
+  probeOptions: TlsProbeOptions,
 ): Promise<readonly RefusedCertificate[]> {
-  return (await meet(members, dialling)).filter(isRefusal);
+  return (await probeMembers(members, probeOptions)).filter(isRefusal);
 }
 
-async function meet(
+async function probeMembers(
   members: readonly Pick<Member, 'id' | 'peerUrls' | 'clientUrls'>[],
   { tls, signal }: TlsProbeOptions,
 ): Promise<readonly TlsProbeResult[]> {
@@ -122,7 +122,7 @@ async function meet(
   );
 }
 
-interface Shown {
+interface TlsCredentials {
   readonly ca: Buffer;
   readonly cert: Buffer;
   readonly key: Buffer;
@@ -130,7 +130,7 @@ interface Shown {
   readonly issuers: readonly string[];
 }
 
-async function shown(caFile: string, { certFile, keyFile }: KeyPairFiles): Promise<Shown> {
+async function shown(caFile: string, { certFile, keyFile }: KeyPairFiles): Promise<TlsCredentials> {
   const [ca, cert, key] = await Promise.all([
     readTlsFile(caFile),
     readTlsFile(certFile),
@@ -140,7 +140,7 @@ async function shown(caFile: string, { certFile, keyFile }: KeyPairFiles): Promi
 }
 
 interface Dial extends Pick<TlsProbeResult, 'id' | 'url'> {
-  readonly own: Shown;
+  readonly own: TlsCredentials;
   /** Whether to wait for an HTTP response. A client port may serve only gRPC. */
   readonly asks: boolean;
 }
@@ -159,20 +159,20 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<TlsPro
   return new Promise((done) => {
     let authorities: readonly string[] | null = null;
     const options = { host, port, path: '/version', agent: false, signal };
-    const asked = request({ ...options, ...files, timeout: dialTimeoutMs });
-    const end = (trouble: string | null) => {
-      const isKin = authorities?.some((one) => issuers.includes(one)) ?? false;
+    const httpRequest = request({ ...options, ...files, timeout: dialTimeoutMs });
+    const finish = (failure: string | null) => {
+      const hasSameCa = authorities?.some((one) => issuers.includes(one)) ?? false;
       done({
         id,
         url,
         authorities: authorities ?? [],
-        hasAnswered: asks && trouble === null,
-        problem: isKin ? null : trouble,
+        hasAnswered: asks && failure === null,
+        problem: hasSameCa ? null : failure,
         refusedBy: authorities === null ? 'this' : 'other',
       });
-      asked.destroy();
+      httpRequest.destroy();
     };
-    asked.once('socket', (socket) => {
+    httpRequest.once('socket', (socket) => {
       if (!(socket instanceof TLSSocket)) return;
       socket.on('keylog', () => {
         authorities ??= validatingCas(socket.getPeerCertificate(true), {
@@ -182,15 +182,15 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<TlsPro
       });
       socket.once('secureConnect', () => {
         authorities = chainOf(socket.getPeerCertificate(true));
-        if (!asks) end(null);
+        if (!asks) finish(null);
       });
     });
-    asked.once('response', () => end(null));
-    asked.once('timeout', () => end('the connection timed out'));
-    asked.on('error', (problem) =>
-      end(signal.aborted ? 'the connection was cancelled' : textOf(problem)),
+    httpRequest.once('response', () => finish(null));
+    httpRequest.once('timeout', () => finish('the connection timed out'));
+    httpRequest.on('error', (problem) =>
+      finish(signal.aborted ? 'the connection was cancelled' : textOf(problem)),
     );
-    asked.end();
+    httpRequest.end();
   });
 }
 
@@ -207,7 +207,7 @@ function validatingCas(
       .map((der) => toPem('CERTIFICATE', der))
       .join(''),
   );
-  const flaws = examine({
+  const flaws = checkCertificate({
     certificate: { path: host, pem },
     authorities: { path: 'ours', pem: ca },
     purposes: ['server'],
@@ -218,15 +218,15 @@ function validatingCas(
 }
 
 function derOf(shown: Partial<DetailedPeerCertificate> | null | undefined): readonly Buffer[] {
-  const { raw, issuerCertificate: above } = shown ?? {};
+  const { raw, issuerCertificate: issuer } = shown ?? {};
   if (raw === undefined) return [];
-  return above === shown ? [raw] : [raw, ...derOf(above)];
+  return issuer === shown ? [raw] : [raw, ...derOf(issuer)];
 }
 
 /** Returns the fingerprints of the CAs in a certificate's chain. */
-function chainOf({ issuerCertificate: above, ...leaf }: DetailedPeerCertificate): string[] {
-  if (above === undefined || above.fingerprint256 === leaf.fingerprint256) return [];
-  return [above.fingerprint256, ...chainOf(above)];
+function chainOf({ issuerCertificate: issuer, ...leaf }: DetailedPeerCertificate): string[] {
+  if (issuer === undefined || issuer.fingerprint256 === leaf.fingerprint256) return [];
+  return [issuer.fingerprint256, ...chainOf(issuer)];
 }
 
 function issuersOf(ca: Buffer, cert: Buffer): readonly string[] {

@@ -22,7 +22,7 @@ export function userOf(certificate: Buffer | undefined): string {
   }
 }
 
-export interface UserParts {
+export interface UserRegistrationDeps {
   readonly shown: () => EndpointTls;
   /** The local etcd's server key (PEM), which authenticates the entry. */
   readonly serverKey: () => Promise<Buffer>;
@@ -32,9 +32,9 @@ export interface UserParts {
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
-const lookEveryMs = 10_000;
+const checkIntervalMs = 10_000;
 /** How often to recheck the entry. Others can overwrite it, and the server key may change. */
-const lookAgainAfterMs = 60_000;
+const recheckIntervalMs = 60_000;
 const timeoutMs = 2_000;
 
 /**
@@ -43,16 +43,16 @@ const timeoutMs = 2_000;
  * which is noticed here first.
  */
 export function keepUserRegistered(
-  { shown, serverKey, own, clock, log }: UserParts,
+  { shown, serverKey, own, clock, log }: UserRegistrationDeps,
   member: OwnMember,
   signal: AbortSignal,
 ): Promise<never> {
   let registered: string | null = null;
-  let lookedAtMs = 0;
-  let warned = '';
-  const look = async () => {
+  let checkedAtMs = 0;
+  let lastWarning = '';
+  const check = async () => {
     const user = userOf(shown().certificate);
-    if (user !== registered || clock.nowMs() - lookedAtMs >= lookAgainAfterMs) {
+    if (user !== registered || clock.nowMs() - checkedAtMs >= recheckIntervalMs) {
       try {
         const request = { user, node: member.name, bounds: { signal, timeoutMs } };
         const key = { serverKey: await serverKey() };
@@ -60,22 +60,25 @@ export function keepUserRegistered(
         if (isNew || user !== registered) {
           log.info({ user }, "Registered the CN of e2d's client certificate with the cluster.");
         }
-        [registered, lookedAtMs, warned] = [user, clock.nowMs(), ''];
-      } catch (problem) {
+        [registered, checkedAtMs, lastWarning] = [user, clock.nowMs(), ''];
+      } catch (error) {
         // Other code monitors whether etcd responds at all.
-        const isRefused = problem instanceof EtcdFault && isEtcdAuthError(problem);
-        if (isRefused && textOf(problem) !== warned) {
-          warned = textOf(problem);
-          log.warn({ user, fault: warned }, 'The etcd user of e2d cannot write to the cluster.');
+        const isRefused = error instanceof EtcdFault && isEtcdAuthError(error);
+        if (isRefused && textOf(error) !== lastWarning) {
+          lastWarning = textOf(error);
+          log.warn(
+            { user, fault: lastWarning },
+            'The etcd user of e2d cannot write to the cluster.',
+          );
         }
       }
     }
-    return lookEveryMs;
+    return checkIntervalMs;
   };
-  return pollUntilAborted(look, clock, signal);
+  return pollUntilAborted(check, clock, signal);
 }
 
-const tellEveryMs = 60_000;
+const logIntervalMs = 60_000;
 
 /**
  * Returns a function that logs when etcd rejects this e2d's user: immediately, then periodically.
@@ -86,12 +89,13 @@ export function logAuthRejections({
 }: {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Pick<Log, 'warn'>;
-}): (fault: EtcdFault) => void {
-  let toldAtMs: number | null = null;
-  return (fault) => {
+}): (etcdError: EtcdFault) => void {
+  let loggedAtMs: number | null = null;
+  return (etcdError) => {
     const nowMs = clock.nowMs();
-    if (!isEtcdAuthError(fault) || (toldAtMs !== null && nowMs - toldAtMs < tellEveryMs)) return;
-    toldAtMs = nowMs;
-    log.warn({ fault: fault.message }, 'etcd is running, but denies e2d access.');
+    if (!isEtcdAuthError(etcdError) || (loggedAtMs !== null && nowMs - loggedAtMs < logIntervalMs))
+      return;
+    loggedAtMs = nowMs;
+    log.warn({ fault: etcdError.message }, 'etcd is running, but denies e2d access.');
   };
 }

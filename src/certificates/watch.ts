@@ -9,18 +9,18 @@ import type { EndpointTls } from '../etcd/client/connection.ts';
 import type { Log } from '../log/create-log.ts';
 import { expiryOf, expiryWarning } from '../pki/expiry.ts';
 import { type Certificate, readCertificates } from '../pki/read-certificates.ts';
-import { checkClientTls, isLasting, tlsFlaws } from './check-tls.ts';
+import { checkClientTls, isPermanentProblem, tlsProblems } from './check-tls.ts';
 import { expiryAdvice } from './expiry-advice.ts';
 import { renewalTimes } from './renewal.ts';
 import { endpointTls } from './tls.ts';
 
 /**
- * The number of checks during the shortest certificate lifetime. `lookEveryMs` limits the interval.
+ * The number of checks during the shortest certificate lifetime. `checkIntervalMs` limits the interval.
  */
 const checksPerLifetime = 60;
-const lookEveryMs = { least: 500, most: 10_000 };
+const checkIntervalMs = { least: 500, most: 10_000 };
 
-export interface WatchParts {
+export interface CertificateWatchDeps {
   /**
    * The CA key that this node uses to renew its certificates, or null if it does not renew them.
    */
@@ -38,7 +38,7 @@ interface WatchedFile {
   readonly caFile: string | null;
 }
 
-interface Seen extends WatchedFile {
+interface FileState extends WatchedFile {
   readonly certificates: readonly Certificate[];
   /** Why the file could not be read, or null. */
   readonly problem: string | null;
@@ -51,18 +51,18 @@ interface Seen extends WatchedFile {
 export class CertificateWatch {
   readonly #files: readonly WatchedFile[];
   readonly #tls: TlsFiles;
-  readonly #parts: WatchParts;
-  #shown: EndpointTls = {};
-  #seen: readonly Seen[] = [];
+  readonly #parts: CertificateWatchDeps;
+  #clientTls: EndpointTls = {};
+  #fileStates: readonly FileState[] = [];
   /** When this node starts renewing each file automatically. Null while none is close to expiry. */
   #renewals: ReadonlyMap<string, Date> | null = null;
   #stages = new Map<string, number | null>();
   /** The problem with the files since they last changed, or null. */
-  #unfit: string | null = null;
-  #looking: { readonly stop: () => void } | null = null;
-  readonly #looks = new ReplaySubject<void>(1);
+  #loadProblem: string | null = null;
+  #poller: { readonly stop: () => void } | null = null;
+  readonly #checks = new ReplaySubject<void>(1);
 
-  private constructor(tls: TlsFiles, parts: WatchParts) {
+  private constructor(tls: TlsFiles, parts: CertificateWatchDeps) {
     this.#tls = tls;
     this.#parts = parts;
     const roles = [
@@ -81,30 +81,30 @@ export class CertificateWatch {
    * Reads the files and starts watching them. An unreadable file throws `E2D_TLS_FILE` now, but
    * causes only a warning later.
    */
-  static async start(tls: TlsFiles, parts: WatchParts): Promise<CertificateWatch> {
+  static async start(tls: TlsFiles, parts: CertificateWatchDeps): Promise<CertificateWatch> {
     const watch = new CertificateWatch(tls, parts);
-    watch.#shown = (await endpointTls(tls)).tls ?? {};
+    watch.#clientTls = (await endpointTls(tls)).tls ?? {};
     await watch.look();
-    const lookAgain = async () => {
+    const poll = async () => {
       await watch.look();
-      return pauseAfter(watch.#seen);
+      return checkDelayMs(watch.#fileStates);
     };
     const { clock } = parts;
-    watch.#looking = startPolling(lookAgain, { clock, firstAfterMs: pauseAfter(watch.#seen) });
+    watch.#poller = startPolling(poll, { clock, firstAfterMs: checkDelayMs(watch.#fileStates) });
     return watch;
   }
 
   /** Emits after every check, and immediately to a late subscriber. */
   get looks$(): Observable<void> {
-    return this.#looks;
+    return this.#checks;
   }
 
   /** Returns the CA, certificate and key that e2d uses for new connections. */
-  readonly shown = (): EndpointTls => this.#shown;
+  readonly shown = (): EndpointTls => this.#clientTls;
 
   report(): readonly CertificateReport[] {
     const now = this.#parts.clock.wallTime();
-    return this.#seen.flatMap(({ role, path, certificates }) => {
+    return this.#fileStates.flatMap(({ role, path, certificates }) => {
       const expiry = expiryOf(certificates, now);
       const leaf = certificates[0];
       if (expiry === null || leaf === undefined) return [];
@@ -116,35 +116,35 @@ export class CertificateWatch {
   warnings(): readonly string[] {
     const now = this.#parts.clock.wallTime();
     // A file that is renewed automatically needs no operator action.
-    const sentences = this.#seen
-      .filter((seen) => !this.#isCaredFor(seen, now))
-      .map((seen) => this.#trouble(seen, now));
-    return [...new Set([this.#unfit, ...sentences].filter((sentence) => sentence !== null))];
+    const messages = this.#fileStates
+      .filter((fileState) => !this.#isAutoRenewed(fileState, now))
+      .map((fileState) => this.#warningFor(fileState, now));
+    return [...new Set([this.#loadProblem, ...messages].filter((message) => message !== null))];
   }
 
   stop(): void {
-    this.#looking?.stop();
-    this.#looks.complete();
+    this.#poller?.stop();
+    this.#checks.complete();
   }
 
   /** Checks the files now, and uses changed certificates from then on. */
   async look(): Promise<void> {
-    const before = fingerprintsOf(this.#seen);
-    this.#seen = await Promise.all(this.#files.map(read));
-    const isChanged = before !== '' && before !== fingerprintsOf(this.#seen);
-    if (isChanged || this.#unfit !== null) await this.#show();
+    const before = fingerprintsOf(this.#fileStates);
+    this.#fileStates = await Promise.all(this.#files.map(read));
+    const isChanged = before !== '' && before !== fingerprintsOf(this.#fileStates);
+    if (isChanged || this.#loadProblem !== null) await this.#reloadAndLog();
     if (isChanged) this.#renewals = null;
     await this.#readRenewals();
-    this.#tellStages();
-    this.#looks.next();
+    this.#logExpiryStages();
+    this.#checks.next();
   }
 
-  async #show(): Promise<void> {
+  async #reloadAndLog(): Promise<void> {
     const { log } = this.#parts;
-    const unfit = await this.#takeUp();
-    if (unfit === null) log.info('Loaded the renewed certificates.');
-    else if (unfit !== this.#unfit) log.warn(unfit);
-    this.#unfit = unfit;
+    const loadProblem = await this.#reload();
+    if (loadProblem === null) log.info('Loaded the renewed certificates.');
+    else if (loadProblem !== this.#loadProblem) log.warn(loadProblem);
+    this.#loadProblem = loadProblem;
   }
 
   /**
@@ -152,16 +152,18 @@ export class CertificateWatch {
    * the middle of a replacement, so e2d keeps using the previous ones. etcd uses its new files
    * immediately, even if they are for another host.
    */
-  async #takeUp(): Promise<string | null> {
+  async #reload(): Promise<string | null> {
     const { urls, clock } = this.#parts;
     try {
       await checkClientTls(this.#tls, clock.wallTime());
-      this.#shown = (await endpointTls(this.#tls)).tls ?? {};
-      const flaw = (await tlsFlaws(this.#tls, urls, clock.wallTime())).find(isLasting);
-      if (flaw === undefined) return null;
+      this.#clientTls = (await endpointTls(this.#tls)).tls ?? {};
+      const tlsProblem = (await tlsProblems(this.#tls, urls, clock.wallTime())).find(
+        isPermanentProblem,
+      );
+      if (tlsProblem === undefined) return null;
       return (
-        `etcd now uses certificates that clients or peers will reject: ${flaw.sentence} ` +
-        `${flaw.remedy}`
+        `etcd now uses certificates that clients or peers will reject: ${tlsProblem.sentence} ` +
+        `${tlsProblem.remedy}`
       );
     } catch (problem) {
       return `e2d cannot use the changed certificates yet: ${textOf(problem)}`;
@@ -169,17 +171,17 @@ export class CertificateWatch {
   }
 
   /** Warns once at each stage as a certificate approaches expiry. */
-  #tellStages(): void {
+  #logExpiryStages(): void {
     const now = this.#parts.clock.wallTime();
-    for (const seen of this.#seen) {
-      const { path, certificates, problem } = seen;
+    for (const fileState of this.#fileStates) {
+      const { path, certificates, problem } = fileState;
       const expiry = expiryOf(certificates, now);
       const stage = problem !== null ? -1 : (expiry?.stage ?? null);
       if (this.#stages.get(path) === stage) continue;
       this.#stages.set(path, stage);
-      const sentence = this.#trouble(seen, now);
-      const level = this.#isCaredFor(seen, now) ? 'info' : 'warn';
-      if (sentence !== null) this.#parts.log[level](`${sentence}.`);
+      const message = this.#warningFor(fileState, now);
+      const level = this.#isAutoRenewed(fileState, now) ? 'info' : 'warn';
+      if (message !== null) this.#parts.log[level](`${message}.`);
     }
   }
 
@@ -188,22 +190,24 @@ export class CertificateWatch {
    */
   async #readRenewals(): Promise<void> {
     const now = this.#parts.clock.wallTime();
-    const isAny = this.#seen.some(({ certificates }) => isNearExpiry(certificates, now));
-    if (!isAny || this.#renewals !== null) return;
+    const isAnyNearExpiry = this.#fileStates.some(({ certificates }) =>
+      isNearExpiry(certificates, now),
+    );
+    if (!isAnyNearExpiry || this.#renewals !== null) return;
     const { caKeyFile } = this.#parts;
     this.#renewals = await renewalTimes({ tls: this.#tls, caKeyFile }).catch(() => new Map());
   }
 
-  #isCaredFor({ path, certificates, problem }: Seen, now: Date): boolean {
-    const isOver = expiryOf(certificates, now)?.stage === 0;
-    return problem === null && !isOver && this.#renewals?.has(path) === true;
+  #isAutoRenewed({ path, certificates, problem }: FileState, now: Date): boolean {
+    const isExpired = expiryOf(certificates, now)?.stage === 0;
+    return problem === null && !isExpired && this.#renewals?.has(path) === true;
   }
 
   /** Returns the problem with a file and its remedy, or null. */
-  #trouble({ path, certificates, caFile, problem }: Seen, now: Date): string | null {
+  #warningFor({ path, certificates, caFile, problem }: FileState, now: Date): string | null {
     const expiry = expiryOf(certificates, now);
     if (problem !== null || expiry === null) return problem;
-    const signedBy = this.#seen.find((one) => one.path === caFile) ?? null;
+    const signedBy = this.#fileStates.find((one) => one.path === caFile) ?? null;
     const renewedFrom = this.#renewals?.get(path) ?? null;
     const { caKeyFile } = this.#parts;
     const expiring = { path, certificates, signedBy, renewedFrom, caKeyFile };
@@ -215,15 +219,15 @@ function isNearExpiry(certificates: readonly Certificate[], now: Date): boolean 
   return (expiryOf(certificates, now)?.stage ?? null) !== null;
 }
 
-function pauseAfter(seen: readonly Seen[]): number {
-  const lives = seen
+function checkDelayMs(fileState: readonly FileState[]): number {
+  const lifetimesMs = fileState
     .flatMap(({ certificates }) => certificates.slice(0, 1))
     .map(({ notBefore, notAfter }) => notAfter.getTime() - notBefore.getTime());
-  const wishedMs = Math.min(...lives) / checksPerLifetime;
-  return Math.max(lookEveryMs.least, Math.min(lookEveryMs.most, wishedMs));
+  const desiredMs = Math.min(...lifetimesMs) / checksPerLifetime;
+  return Math.max(checkIntervalMs.least, Math.min(checkIntervalMs.most, desiredMs));
 }
 
-async function read(file: WatchedFile): Promise<Seen> {
+async function read(file: WatchedFile): Promise<FileState> {
   const { path } = file;
   try {
     return { ...file, certificates: readCertificates(await readFile(path)), problem: null };
@@ -233,6 +237,6 @@ async function read(file: WatchedFile): Promise<Seen> {
   }
 }
 
-function fingerprintsOf(seen: readonly Seen[]): string {
-  return seen.flatMap(({ certificates }) => certificates.map((one) => one.fingerprint)).join();
+function fingerprintsOf(fileState: readonly FileState[]): string {
+  return fileState.flatMap(({ certificates }) => certificates.map((one) => one.fingerprint)).join();
 }

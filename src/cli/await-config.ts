@@ -8,11 +8,11 @@ import { loadNodeConfig } from './load-node-config.ts';
 
 const firstPauseMs = 250;
 const longestPauseMs = 5_000;
-const tellAgainAfterMs = 60_000;
+const reportAgainAfterMs = 60_000;
 /** After this time, a missing address is no longer expected to appear. */
-const lateMs = 60_000;
+const addressGraceMs = 60_000;
 
-export interface Waiting {
+export interface AwaitConfigOptions {
   readonly stop: AbortSignal;
   /** Reports what is missing: immediately, on every change, and once a minute. */
   readonly onMissing: (sentence: string) => Promise<void>;
@@ -27,26 +27,26 @@ export interface Waiting {
 export async function awaitConfig(
   flags: CommandLine,
   environment: HostEnvironment,
-  { stop, onMissing }: Waiting,
+  { stop, onMissing }: AwaitConfigOptions,
 ): Promise<NodeConfig | null> {
   // An unresponsive resolver must not delay shutdown.
   const stopped = new Promise<null>((resolve) => {
     stop.addEventListener('abort', () => resolve(null), { once: true });
   });
-  let told = '';
-  let sinceToldMs = 0;
+  let lastReported = '';
+  let sinceReportedMs = 0;
   /** How long the same thing has been missing. */
   let waitedMs = 0;
   for (let pauseMs = firstPauseMs; !stop.aborted; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
     const found = await Promise.race([configOrMissing(flags, environment, waitedMs), stopped]);
     if (typeof found !== 'string') return found;
-    if (found !== told) waitedMs = 0;
-    if (found !== told || sinceToldMs >= tellAgainAfterMs) {
+    if (found !== lastReported) waitedMs = 0;
+    if (found !== lastReported || sinceReportedMs >= reportAgainAfterMs) {
       await onMissing(found);
-      told = found;
-      sinceToldMs = 0;
+      lastReported = found;
+      sinceReportedMs = 0;
     }
-    sinceToldMs += pauseMs;
+    sinceReportedMs += pauseMs;
     waitedMs += pauseMs;
     await pause(pauseMs, undefined, { signal: stop }).catch(() => undefined);
   }
@@ -58,15 +58,15 @@ async function configOrMissing(
   environment: HostEnvironment,
   waitedMs: number,
 ): Promise<NodeConfig | string> {
-  const isLate = waitedMs < lateMs;
+  const isWithinGrace = waitedMs < addressGraceMs;
   let config: NodeConfig;
   try {
-    config = await loadNodeConfig(flags, environment, { awaitsKnown: isLate });
+    config = await loadNodeConfig(flags, environment, { awaitsKnown: isWithinGrace });
   } catch (problem) {
     if (problem instanceof E2dError && problem.code === 'E2D_NOT_READY') return problem.message;
     throw problem;
   }
   const missing = await missingAddress(config);
-  if (missing === null || isLate) return missing ?? config;
+  if (missing === null || isWithinGrace) return missing ?? config;
   throw new E2dError(missing, { code: 'E2D_NOT_READY' });
 }

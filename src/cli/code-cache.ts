@@ -14,11 +14,11 @@ type ModuleFunction = (
   require: (id: string) => unknown,
   module: { exports: object },
   filename: string,
-  folder: string,
+  directory: string,
 ) => void;
 
-const folder = dirname(fileURLToPath(import.meta.url));
-const requireAnother = createRequire(import.meta.url);
+const directory = dirname(fileURLToPath(import.meta.url));
+const requireExternal = createRequire(import.meta.url);
 const loaded = new Map<string, Loaded>();
 
 /**
@@ -28,8 +28,8 @@ const loaded = new Map<string, Loaded>();
 export function load(name: string): object {
   const known = loaded.get(name);
   if (known !== undefined) return known.exports;
-  const filename = join(folder, name);
-  const cachedData = codeOf(filename);
+  const filename = join(directory, name);
+  const cachedData = readCodeCache(filename);
   const source = readFileSync(filename, 'latin1');
   const script = new Script(
     `(function (exports, require, module, __filename, __dirname) {${source}\n})`,
@@ -43,12 +43,12 @@ export function load(name: string): object {
   // Register the module before it runs, because bundle files may import each other in a cycle.
   loaded.set(name, { script, exports: module.exports });
   const run = script.runInThisContext() as ModuleFunction;
-  run(module.exports, required, module, filename, folder);
+  run(module.exports, requireModule, module, filename, directory);
   return module.exports;
 }
 
-function required(id: string): unknown {
-  return id.startsWith('./') ? load(id.slice(2)) : requireAnother(id);
+function requireModule(id: string): unknown {
+  return id.startsWith('./') ? load(id.slice(2)) : requireExternal(id);
 }
 
 /** V8 does not check that a code cache matches the CPU architecture. */
@@ -57,7 +57,7 @@ const codeCachePath = (filename: string) => `${filename}.${process.arch}.code`;
 /** V8 does not check that a code cache matches the source, so the name must contain a hash. */
 const isNamedByContent = (name: string) => /-[\w-]{8}\.cjs$/.test(name);
 
-function codeOf(filename: string): Buffer | null {
+function readCodeCache(filename: string): Buffer | null {
   if (!isNamedByContent(filename)) return null;
   try {
     return readFileSync(codeCachePath(filename));
@@ -72,7 +72,7 @@ const smallestCachedBytes = 50_000;
 /** Writes a code cache next to each loaded file. It covers every function that has run so far. */
 export function keepCode(): void {
   for (const [name, { script }] of loaded) {
-    const filename = join(folder, name);
+    const filename = join(directory, name);
     if (!isNamedByContent(name) || statSync(filename).size < smallestCachedBytes) continue;
     const path = codeCachePath(filename);
     writeFileSync(`${path}.half`, script.createCachedData());

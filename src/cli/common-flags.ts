@@ -106,7 +106,7 @@ export const store = pick(
 );
 
 /** Flags for the keys that decrypt snapshots. */
-export const readingKeys = {
+export const decryptionKeyFlags = {
   ...reword(
     {
       'ca-key': 'CA private key (PEM), if the backup encryption key is derived from it',

@@ -2,51 +2,51 @@ import { E2dError } from '../errors/e2d-error.ts';
 import type { EtcdFault } from '../etcd/client/etcd-fault.ts';
 
 /** Converts a failed etcd request into an error for the operator. */
-export function etcdFailed(fault: EtcdFault): E2dError {
+export function etcdFailedError(error: EtcdFault): E2dError {
   // etcd answered, so the connection flags are correct.
-  if (fault.code === 'no-leader') {
+  if (error.code === 'no-leader') {
     return new E2dError(
-      `etcd has no leader, so requests that need quorum fail: ${fault.message}.`,
+      `etcd has no leader, so requests that need quorum fail: ${error.message}.`,
       {
         code: 'E2D_ETCD_FAILED',
         remedy:
           'First run "e2d snapshot save --output FILE" to save this member\'s data; that works ' +
           'without quorum. Then bring back the missing members, which "e2d status" lists.',
-        cause: fault,
+        cause: error,
       },
     );
   }
-  if (fault.code === 'no-space') {
-    return new E2dError(`etcd rejects writes because its database is full: ${fault.message}.`, {
+  if (error.code === 'no-space') {
+    return new E2dError(`etcd rejects writes because its database is full: ${error.message}.`, {
       code: 'E2D_ETCD_FAILED',
       remedy:
         'e2d frees space automatically if it can. Run "e2d status" to see if you need to act.',
-      cause: fault,
+      cause: error,
     });
   }
-  if (fault.code === 'corrupt') {
+  if (error.code === 'corrupt') {
     return new E2dError(
-      `etcd rejects writes because the members' data is inconsistent: ${fault.message}.`,
+      `etcd rejects writes because the members' data is inconsistent: ${error.message}.`,
       {
         code: 'E2D_ETCD_FAILED',
         remedy: 'Run "e2d etcd check" to find the affected member, then "e2d node replace".',
-        cause: fault,
+        cause: error,
       },
     );
   }
-  const why = fault.message.replace(/\.$/, '');
-  if (fault.code === 'not-found') {
+  const why = error.message.replace(/\.$/, '');
+  if (error.code === 'not-found') {
     return new E2dError(`${why}.`, {
       code: 'E2D_ETCD_FAILED',
       remedy: 'This command needs a cluster that e2d manages. Run "e2d status" to check.',
-      cause: fault,
+      cause: error,
     });
   }
-  return new E2dError(`The etcd request failed (${fault.code}): ${why}.`, {
+  return new E2dError(`The etcd request failed (${error.code}): ${why}.`, {
     code: 'E2D_ETCD_FAILED',
     remedy:
       'Check that etcd is running, and that --client-addr, --host, -n and the TLS files match ' +
       "the node's configuration.",
-    cause: fault,
+    cause: error,
   });
 }

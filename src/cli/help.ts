@@ -52,10 +52,10 @@ const purpose = 'e2d runs highly available etcd clusters, with one e2d alongside
  */
 export function firstHelp(commands: readonly Command[]): string {
   const lineOf = (name: string) => {
-    const family = commands.filter(({ words }) => words[0] === name);
-    const [only] = family;
-    const members = [...new Set(family.map(({ words }) => words[1] ?? ''))];
-    const summary = family.length === 1 && only ? only.summary : fitSubcommandList(members);
+    const group = commands.filter(({ words }) => words[0] === name);
+    const [only] = group;
+    const members = [...new Set(group.map(({ words }) => words[1] ?? ''))];
+    const summary = group.length === 1 && only ? only.summary : fitSubcommandList(members);
     return `  ${name.padEnd(10)}  ${summary}`;
   };
   const linesOf = ({ word, title, shown, named }: Topic) => [

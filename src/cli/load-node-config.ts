@@ -5,13 +5,13 @@ import { listenerNames, reachableAddresses, seedHosts } from '../config/hosts.ts
 import { type CommandLine, loadConfig, loadValues } from '../config/load-config.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { TlsUse } from '../config/tls-files.ts';
-import type { AskSource } from '../discovery/own-address.ts';
+import type { QuerySource } from '../discovery/own-address.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
 import { hostOf } from '../runtime/host-of.ts';
 
 export interface LoadingOptions extends TlsUse {
-  readonly ask?: AskSource;
+  readonly ask?: QuerySource;
   /** Whether a member waits for the address that its peers know, if this machine lacks it. */
   readonly awaitsKnown?: boolean;
 }
@@ -32,11 +32,13 @@ export async function loadNodeConfig(
   if (config.requiredSize === 1) return config;
   const values = await loadValues({ help: 'e2d run --help', flags }, environment);
   const named = (values['bootstrap-addrs'] ?? []).map(({ host }) => host);
-  const isOpen = listenerNames.some((role) => isUnspecified(values[role].host ?? '0.0.0.0'));
+  const hasWildcardListener = listenerNames.some((role) =>
+    isUnspecified(values[role].host ?? '0.0.0.0'),
+  );
   const own = reachableAddresses(environment.networkInterfaces()).map(({ address }) => address);
-  const isSettled = values.host !== undefined || own.some((address) => named.includes(address));
-  if (isSettled || !isOpen) return config;
-  const at = (origin: string, text: string) =>
+  const isHostChosen = values.host !== undefined || own.some((address) => named.includes(address));
+  if (isHostChosen || !hasWildcardListener) return config;
+  const loadWithHost = (origin: string, text: string) =>
     loadConfig(
       { ...flags, given: [...flags.given, { option: 'host', origin, text }] },
       environment,
@@ -47,8 +49,9 @@ export async function loadNodeConfig(
   if (first !== undefined) {
     // An explicit peer address does not imply the address that clients use.
     if (!isUnspecified(values['peer-addr'].host ?? '0.0.0.0')) return config;
-    const here = known.find((host) => own.includes(host));
-    if (here !== undefined) return here === config.host ? config : at('identity.json', here);
+    const localHost = known.find((host) => own.includes(host));
+    if (localHost !== undefined)
+      return localHost === config.host ? config : loadWithHost('identity.json', localHost);
     // At boot, the address may appear late. A DNS name does not identify an address to wait for.
     if (awaitsKnown && isIP(first) !== 0) throw addressMissingError(first);
     return config;
@@ -62,7 +65,7 @@ export async function loadNodeConfig(
     access: { doToken, env: environment.env },
     ask,
   });
-  return found === null || found === config.host ? config : at('--peer-discovery', found);
+  return found === null || found === config.host ? config : loadWithHost('--peer-discovery', found);
 }
 
 /** Returns the hosts under which peers may know this member. Empty if the node is not a member. */
@@ -75,8 +78,8 @@ async function knownHosts({ stateDir }: NodeConfig): Promise<readonly string[]> 
 }
 
 function addressMissingError(known: string): E2dError {
-  const sentence =
+  const message =
     `Peers know this member at ${known}, but this machine does not have that address yet. To ` +
     'use another address, set --host.';
-  return new E2dError(sentence, { code: 'E2D_NOT_READY' });
+  return new E2dError(message, { code: 'E2D_NOT_READY' });
 }

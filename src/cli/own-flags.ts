@@ -4,13 +4,13 @@ import { findOption, optionOf } from '../config/options.ts';
 import type { E2dError } from '../errors/e2d-error.ts';
 import type { Command, Invocation } from './command.ts';
 
-type Called = Pick<Invocation, 'command' | 'flags'>;
+type CommandFlags = Pick<Invocation, 'command' | 'flags'>;
 
 /**
  * Returns the value of one of the command's own flags, such as `--json`. Falls back to its default,
  * or undefined.
  */
-export function ownFlag(name: string, { command, flags }: Called): unknown {
+export function ownFlag(name: string, { command, flags }: CommandFlags): unknown {
   const option = command.flags[name];
   const texts = flags.given.filter((given) => given.option === name).map((given) => given.text);
   const joinedBy = option?.kind.joinedBy;
@@ -19,8 +19,8 @@ export function ownFlag(name: string, { command, flags }: Called): unknown {
   return text === undefined ? undefined : option?.kind.parse(text);
 }
 
-export function isOn(name: string, called: Called): boolean {
-  return ownFlag(name, called) === true;
+export function isOn(name: string, invocation: CommandFlags): boolean {
+  return ownFlag(name, invocation) === true;
 }
 
 /** Distinguishes a node option from a flag that only has the same name, like `pki init --name`. */

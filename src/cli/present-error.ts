@@ -7,11 +7,11 @@ import { sanitizeLines } from '../errors/shown.ts';
  * the code, causes and stack. An unexpected error is reported as a bug in e2d.
  */
 export function presentError(error: unknown, { verbose }: { readonly verbose: boolean }): string {
-  const [sentence, remedy] =
+  const [message, remedy] =
     error instanceof E2dError
       ? [`e2d: ${error.message}`, remedyOf(error)]
-      : [`e2d: unexpected failure: ${textOf(error)}`, verbose ? undefined : defectRemedy];
-  const lines = remedy === undefined ? [sentence] : [sentence, remedy];
+      : [`e2d: unexpected failure: ${textOf(error)}`, verbose ? undefined : bugRemedy];
+  const lines = remedy === undefined ? [message] : [message, remedy];
   if (verbose) lines.push(...details(error));
   return sanitizeLines(`${lines.join('\n')}\n`);
 }
@@ -21,7 +21,7 @@ export function remedyOf({ remedy, code }: E2dError): string | undefined {
   return remedy ?? codes[code]?.remedy;
 }
 
-const defectRemedy = 'This is a bug in e2d. Run the command with --verbose for a stack trace.';
+const bugRemedy = 'This is a bug in e2d. Run the command with --verbose for a stack trace.';
 
 function details(error: unknown): readonly string[] {
   const lines: string[] = [];

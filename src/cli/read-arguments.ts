@@ -1,9 +1,9 @@
-import type { Given } from '../config/given.ts';
+import type { RawOption } from '../config/given.ts';
 import type { CommandLine } from '../config/load-config.ts';
 import type { Option } from '../config/option.ts';
 import { didYouMean } from '../config/suggest.ts';
-import { renamed } from '../config/variables.ts';
-import { shortened } from '../errors/shown.ts';
+import { deprecationWarning } from '../config/variables.ts';
+import { truncateText } from '../errors/shown.ts';
 
 export interface ReadArguments extends CommandLine {
   readonly positionals: readonly string[];
@@ -24,7 +24,7 @@ export function readArguments(
   flags: Readonly<Record<string, Option>>,
 ): ReadArguments {
   const known = spellingsOf(flags);
-  const given: Given[] = [];
+  const given: RawOption[] = [];
   const problems: string[] = [];
   const warnings: string[] = [];
   const positionals: string[] = [];
@@ -42,7 +42,7 @@ export function readArguments(
     const flag = known.get(spelling);
     if (flag === undefined) {
       problems.push(
-        `${shortened(spelling, 80)} is not a flag of this command.${didYouMean(spelling, known.keys())}`,
+        `${truncateText(spelling, 80)} is not a flag of this command.${didYouMean(spelling, known.keys())}`,
       );
       // Skip the unknown flag's value, so that it is not parsed as a positional argument.
       if (inline === undefined && isValue(args[index + 1], known)) index += 1;
@@ -50,7 +50,7 @@ export function readArguments(
     }
     const { option, name } = flag;
     if (spelling.startsWith('--') && spelling !== `--${name}`) {
-      warnings.push(renamed(spelling, `--${name}`));
+      warnings.push(deprecationWarning(spelling, `--${name}`));
     }
     let text = inline ?? (option.kind.placeholder === null ? 'true' : undefined);
     const { word } = option.kind;

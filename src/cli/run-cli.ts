@@ -1,6 +1,6 @@
 import { cac } from 'cac';
 import { didYouMean } from '../config/suggest.ts';
-import { explainDiskTrouble } from '../errors/disk-trouble.ts';
+import { explainDiskError } from '../errors/disk-trouble.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { Command, Invocation } from './command.ts';
 import { commands } from './commands.ts';
@@ -29,7 +29,7 @@ async function runAndReportError(
   try {
     return await work();
   } catch (thrown) {
-    const error = explainDiskTrouble(thrown);
+    const error = explainDiskError(thrown);
     const verbose = args.includes('-v') || args.includes('--verbose');
     terminal.err(presentError(error, { verbose }));
     return error instanceof E2dError ? error.exit : 1;
@@ -49,32 +49,34 @@ async function dispatch(args: readonly string[], terminal: Terminal): Promise<nu
   for (const command of commands) {
     cli
       .command(command.words.join(' '), command.summary)
-      .action(() => call(command, [...leading, ...rest.slice(command.words.length)], terminal));
+      .action(() =>
+        runCommand(command, [...leading, ...rest.slice(command.words.length)], terminal),
+      );
   }
   // Pass only the command words to cac, because it would turn a value like 007 into the number 7.
   cli.parse(['node', 'e2d', findCommand(rest)?.words.join(' ') ?? first], { run: false });
   if (cli.matchedCommand !== undefined) return cli.runMatchedCommand();
   if (args.some((arg) => helpSwitch.test(arg))) return showHelp(rest, terminal);
-  throw unknownCommand(rest);
+  throw unknownCommandError(rest);
 }
 
-async function call(
+async function runCommand(
   command: Command,
   given: readonly string[],
   terminal: Terminal,
 ): Promise<number> {
-  const { flags, args } = readCall(command, given);
+  const { flags, args } = parseInvocation(command, given);
   if (flags.given.some(({ option, text }) => option === 'help' && text !== 'false')) {
     return showHelp(command.words, terminal);
   }
   const { run } = await command.load();
   const called = { command, commands, flags, argument: args[0], args };
-  const here = terminalWithNodeFlags(terminal, called);
-  return runAndReportError(() => run({ ...called, terminal: here }), given, here);
+  const nodeTerminal = terminalWithNodeFlags(terminal, called);
+  return runAndReportError(() => run({ ...called, terminal: nodeTerminal }), given, nodeTerminal);
 }
 
 /** Parses a command's arguments and collects all problems with them. */
-export function readCall(
+export function parseInvocation(
   command: Command,
   given: readonly string[],
 ): Pick<Invocation, 'flags' | 'args'> {
@@ -108,11 +110,11 @@ function argumentProblems(
       : [`"${called}" takes no arguments, but got "${given}".`, ...extra];
   }
   const { choices, name, optional } = wanted;
-  const fits = given === undefined ? optional === true : (choices?.includes(given) ?? true);
-  if (fits) return extra;
-  const but = given === undefined ? 'but got no argument' : `but got "${given}"`;
+  const isValid = given === undefined ? optional === true : (choices?.includes(given) ?? true);
+  if (isValid) return extra;
+  const actual = given === undefined ? 'but got no argument' : `but got "${given}"`;
   return [
-    `"${called}" needs ${choices ? `one of ${choices.join(', ')}` : name}, ${but}.`,
+    `"${called}" needs ${choices ? `one of ${choices.join(', ')}` : name}, ${actual}.`,
     ...extra,
   ];
 }
@@ -129,9 +131,9 @@ async function showHelp(words: readonly string[], terminal: Terminal): Promise<n
     terminal.out(commandHelp({ ...command, flags: { ...command.flags, ...commonFlags } }));
     return 0;
   }
-  const family = commands.filter((one) => plain.every((word, index) => one.words[index] === word));
-  const found = family.length === 0 ? commandsAbout(plain.join(' '), commands) : family;
-  if (found.length === 0) throw unknownCommand(plain);
+  const group = commands.filter((one) => plain.every((word, index) => one.words[index] === word));
+  const found = group.length === 0 ? commandsAbout(plain.join(' '), commands) : group;
+  if (found.length === 0) throw unknownCommandError(plain);
   terminal.out(overview(found));
   return 0;
 }
@@ -146,15 +148,15 @@ function anyOf(words: readonly string[]): string {
 }
 
 /** Returns the error for an unknown or incomplete command, such as `etcd` alone. */
-function unknownCommand(args: readonly string[]): E2dError {
+function unknownCommandError(args: readonly string[]): E2dError {
   const [first = '', second = ''] = args;
-  const family = commands.filter(({ words }) => words[0] === first);
+  const group = commands.filter(({ words }) => words[0] === first);
   const given =
-    family.length > 0 && second !== '' && !second.startsWith('-') ? `${first} ${second}` : first;
+    group.length > 0 && second !== '' && !second.startsWith('-') ? `${first} ${second}` : first;
   const names = commands.map(({ words }) => words.join(' '));
   const message =
-    family.length > 0 && given === first
-      ? `"e2d ${first}" needs a subcommand: ${anyOf(family.map(({ words }) => words[1] ?? ''))}.`
+    group.length > 0 && given === first
+      ? `"e2d ${first}" needs a subcommand: ${anyOf(group.map(({ words }) => words[1] ?? ''))}.`
       : `Unknown command "${given}".${didYouMean(given, names)}`;
   return new E2dError(message, {
     code: 'E2D_UNKNOWN_COMMAND',

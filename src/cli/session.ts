@@ -1,10 +1,10 @@
-import { type HostEnvironment, thisMachine } from '../config/host-environment.ts';
+import { type HostEnvironment, realHostEnvironment } from '../config/host-environment.ts';
 import { loadValues } from '../config/load-config.ts';
 import type { OptionValues } from '../config/options.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { EtcdFault } from '../etcd/client/etcd-fault.ts';
 import type { Command, Invocation } from './command.ts';
-import { etcdFailed } from './etcd-failed.ts';
+import { etcdFailedError } from './etcd-failed.ts';
 import { helpOf } from './own-flags.ts';
 import { listenForStop } from './stop-signals.ts';
 
@@ -21,7 +21,7 @@ export async function inSession(
   { command, flags }: Invocation,
   work: (session: Session) => Promise<number>,
 ): Promise<number> {
-  const environment = thisMachine();
+  const environment = realHostEnvironment();
   const values = await loadValues({ help: helpOf(command), flags }, environment);
   return untilStopped(command, (signal) => work({ values, environment, signal }));
 }
@@ -37,9 +37,9 @@ export async function untilStopped(
     return await work(signal);
   } catch (error) {
     // These errors already explain whether the operation continues or never started.
-    const isTold = error instanceof E2dError && selfExplainingCodes.includes(error.code);
-    if (signal.aborted && !isTold) throw interrupted(words, error);
-    throw error instanceof EtcdFault ? etcdFailed(error) : error;
+    const isSelfExplaining = error instanceof E2dError && selfExplainingCodes.includes(error.code);
+    if (signal.aborted && !isSelfExplaining) throw interruptedError(words, error);
+    throw error instanceof EtcdFault ? etcdFailedError(error) : error;
   } finally {
     release();
   }
@@ -47,7 +47,7 @@ export async function untilStopped(
 
 const selfExplainingCodes = ['E2D_RESTORE_UNFINISHED', 'E2D_INTERRUPTED', 'E2D_ADOPT_UNFINISHED'];
 
-function interrupted(words: readonly string[], cause: unknown): E2dError {
+function interruptedError(words: readonly string[], cause: unknown): E2dError {
   return new E2dError(`"e2d ${words.join(' ')}" was interrupted.`, {
     code: 'E2D_INTERRUPTED',
     cause,

@@ -4,27 +4,27 @@ import { pause } from './pause.ts';
 type Timers = Pick<Clock, 'setTimeout' | 'clearTimeout'>;
 
 /** Runs one check, and resolves to the delay before the next one, in milliseconds. */
-export type Look = (signal: AbortSignal) => Promise<number>;
+export type Poll = (signal: AbortSignal) => Promise<number>;
 
 /** Repeats a check until `signal` aborts or the check throws, and then rejects. */
 export async function pollUntilAborted(
-  look: Look,
+  poll: Poll,
   clock: Timers,
   signal: AbortSignal,
 ): Promise<never> {
-  for (;;) await pause(await look(signal), clock, signal);
+  for (;;) await pause(await poll(signal), clock, signal);
 }
 
 /** Repeats a check until `stop` is called. The first check runs after `firstAfterMs`. */
 export function startPolling(
-  look: Look,
+  poll: Poll,
   { clock, firstAfterMs }: { readonly clock: Timers; readonly firstAfterMs: number },
 ): { readonly stop: () => void } {
-  const end = new AbortController();
-  pause(firstAfterMs, clock, end.signal)
-    .then(() => pollUntilAborted(look, clock, end.signal))
+  const controller = new AbortController();
+  pause(firstAfterMs, clock, controller.signal)
+    .then(() => pollUntilAborted(poll, clock, controller.signal))
     .catch((reason: unknown) => {
-      if (!end.signal.aborted) throw reason;
+      if (!controller.signal.aborted) throw reason;
     });
-  return { stop: () => end.abort() };
+  return { stop: () => controller.abort() };
 }

@@ -7,15 +7,15 @@ export function pause(
   signal: AbortSignal,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
-    const end = () => {
+    const onAbort = () => {
       clock.clearTimeout(timer);
       reject(signal.reason);
     };
     const timer = clock.setTimeout(() => {
-      signal.removeEventListener('abort', end);
+      signal.removeEventListener('abort', onAbort);
       resolve();
     }, delayMs);
-    signal.addEventListener('abort', end, { once: true });
-    if (signal.aborted) end();
+    signal.addEventListener('abort', onAbort, { once: true });
+    if (signal.aborted) onAbort();
   });
 }

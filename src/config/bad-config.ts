@@ -1,6 +1,6 @@
 import { E2dError } from '../errors/e2d-error.ts';
-import { shortened } from '../errors/shown.ts';
-import type { Findings, OpenFindings } from './given.ts';
+import { truncateText } from '../errors/shown.ts';
+import type { Findings, MutableFindings } from './given.ts';
 
 /**
  * Throws a single error that lists all problems, or returns if there are none.
@@ -8,12 +8,12 @@ import type { Findings, OpenFindings } from './given.ts';
  * not exist yet.
  */
 export function throwOnConfigProblems(
-  { problems, warnings, missing }: OpenFindings,
+  { problems, warnings, missing }: MutableFindings,
   help: string,
 ): void {
   if (problems.length > 0) throw badConfig({ problems: [...problems, ...missing], warnings }, help);
   if (missing.length === 0) return;
-  throw new E2dError(missing.map(bounded).join(' '), {
+  throw new E2dError(missing.map(truncate).join(' '), {
     code: 'E2D_NOT_READY',
     remedy: 'Correct the option, or provide the missing file or address. "e2d run" waits for it.',
   });
@@ -21,26 +21,27 @@ export function throwOnConfigProblems(
 
 /** Returns a single error for all problems in a configuration or a command line. */
 export function badConfig({ problems, warnings }: Findings, help: string): E2dError {
-  const [only = ''] = problems.map(bounded);
-  const told = problems.length === 1 ? only : `Found ${problems.length} problems:${list(problems)}`;
+  const [only = ''] = problems.map(truncate);
+  const summary =
+    problems.length === 1 ? only : `Found ${problems.length} problems:${bulletList(problems)}`;
   // A warning may explain the problem. For example, a misspelt variable leaves the real one unset.
-  const also = warnings.length === 0 ? '' : `\nWarnings:${list(warnings)}`;
-  return new E2dError(told + also, {
+  const warningText = warnings.length === 0 ? '' : `\nWarnings:${bulletList(warnings)}`;
+  return new E2dError(summary + warningText, {
     code: 'E2D_BAD_CONFIG',
     remedy: `Run "${help}" to list the options.`,
   });
 }
 
 /** The maximum number of messages in one error. A user cannot fix more at once. */
-const mostShown = 30;
+const maxShown = 30;
 
 /** Truncates a message, which may quote a value of any length. */
-function bounded(sentence: string): string {
-  return shortened(sentence, 1000);
+function truncate(message: string): string {
+  return truncateText(message, 1000);
 }
 
-function list(sentences: readonly string[]): string {
-  const shown = sentences.slice(0, mostShown).map(bounded);
-  const more = sentences.length > mostShown ? [`and ${sentences.length - mostShown} more`] : [];
-  return [...shown, ...more].map((sentence) => `\n  - ${sentence}`).join('');
+function bulletList(messages: readonly string[]): string {
+  const shown = messages.slice(0, maxShown).map(truncate);
+  const more = messages.length > maxShown ? [`and ${messages.length - maxShown} more`] : [];
+  return [...shown, ...more].map((message) => `\n  - ${message}`).join('');
 }

@@ -1,34 +1,38 @@
 import { parseDocument } from 'yaml';
-import { shortened } from '../errors/shown.ts';
-import type { Given, OpenFindings } from './given.ts';
+import { truncateText } from '../errors/shown.ts';
+import type { MutableFindings, RawOption } from './given.ts';
 import { findOption, optionNames, optionOf } from './options.ts';
 import { didYouMean } from './suggest.ts';
-import { renamed } from './variables.ts';
+import { deprecationWarning } from './variables.ts';
 
 /** The maximum number of YAML errors to report. One mistake may cause an error on every line. */
-const mostErrors = 5;
+const maxErrors = 5;
 /**
  * The maximum file length in characters, enough for a page of text per option. The limit guards
  * against input that is crafted to slow the parser down.
  */
-const longestFile = 64 * 1024;
-const mostProblems = 20;
-const mostNameLength = 80;
+const maxFileLength = 64 * 1024;
+const maxProblems = 20;
+const maxNameLength = 80;
 
 /** Reads the options from a YAML file. Each error is reported as a problem that names the file. */
-export function fromFile(path: string, yaml: string, findings: OpenFindings): readonly Given[] {
-  if (yaml.length > longestFile) {
-    findings.problems.push(`${path} is longer than ${longestFile} characters.`);
+export function fromFile(
+  path: string,
+  yaml: string,
+  findings: MutableFindings,
+): readonly RawOption[] {
+  if (yaml.length > maxFileLength) {
+    findings.problems.push(`${path} is longer than ${maxFileLength} characters.`);
     return [];
   }
   const document = parseDocument(yaml, { schema: 'failsafe', prettyErrors: false });
   if (document.errors.length > 0) {
     // The YAML parser's messages quote the line, which may hold a secret. Report only the position.
-    for (const error of document.errors.slice(0, mostErrors)) {
+    for (const error of document.errors.slice(0, maxErrors)) {
       const line = yaml.slice(0, error.pos[0]).split('\n').length;
       const [, key = ''] = /^([a-z0-9-]+):/.exec(yaml.split('\n')[line - 1] ?? '') ?? [];
-      const isTwice = error.code === 'DUPLICATE_KEY' && findOption(key) !== undefined;
-      const what = isTwice ? `sets ${key} a second time` : `is not valid YAML (${error.code})`;
+      const isDuplicate = error.code === 'DUPLICATE_KEY' && findOption(key) !== undefined;
+      const what = isDuplicate ? `sets ${key} a second time` : `is not valid YAML (${error.code})`;
       findings.problems.push(`${path} line ${line} ${what}.`);
     }
     return [];
@@ -40,9 +44,9 @@ export function fromFile(path: string, yaml: string, findings: OpenFindings): re
   }
   const before = findings.problems.length;
   const given = Object.entries(found).flatMap(([key, raw]) =>
-    findings.problems.length - before > mostProblems ? [] : fromEntry({ path, key, raw }, findings),
+    findings.problems.length - before > maxProblems ? [] : parseEntry({ path, key, raw }, findings),
   );
-  if (findings.problems.length - before > mostProblems) {
+  if (findings.problems.length - before > maxProblems) {
     findings.problems.push(`${path} has more problems, which are not shown.`);
   }
   return given;
@@ -54,9 +58,9 @@ interface Entry {
   readonly raw: unknown;
 }
 
-function fromEntry({ path, key, raw }: Entry, findings: OpenFindings): readonly Given[] {
+function parseEntry({ path, key, raw }: Entry, findings: MutableFindings): readonly RawOption[] {
   const option = findOption(key);
-  const origin = `${shortened(key, mostNameLength)} in ${path}`;
+  const origin = `${truncateText(key, maxNameLength)} in ${path}`;
   if (option === undefined) {
     const known = optionNames.filter((name) => optionOf(name).notInFile === undefined);
     findings.problems.push(`${origin} is not an option.${didYouMean(key, known)}`);
@@ -72,7 +76,7 @@ function fromEntry({ path, key, raw }: Entry, findings: OpenFindings): readonly 
     findings.problems.push(`${origin} must be a single value: ${kind.allowed}.`);
     return [];
   }
-  if (key !== option) findings.warnings.push(renamed(origin, option));
+  if (key !== option) findings.warnings.push(deprecationWarning(origin, option));
   return text === '' ? [] : [{ option, origin, text }];
 }
 

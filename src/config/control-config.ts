@@ -1,11 +1,11 @@
 import { resolve as resolvePath } from 'node:path';
 import { hostPort, isUnspecified } from './address.ts';
-import type { OpenFindings } from './given.ts';
+import type { MutableFindings } from './given.ts';
 import { type ListenerRequest, resolve } from './hosts.ts';
 import type { Listeners } from './listeners.ts';
 import type { RemoteControlConfig, TlsFiles } from './node-config.ts';
 import { reportUnreadable } from './tls-files.ts';
-import { called } from './values.ts';
+import { optionLabel } from './values.ts';
 
 export const defaultControlPort = 7981;
 
@@ -21,64 +21,67 @@ export interface ControlRequest
  */
 export async function decideRemoteControl(
   request: ControlRequest,
-  findings: OpenFindings,
+  findings: MutableFindings,
 ): Promise<RemoteControlConfig | null> {
   const { values, origins, environment, tls, listeners } = request;
-  const written = values['control-addr'];
+  const address = values['control-addr'];
   const ownCa = values['control-ca-cert'];
-  if (written === undefined) {
+  if (address === undefined) {
     if (ownCa === undefined) return null;
     findings.warnings.push(
-      `${called('control-ca-cert', origins)} has no effect without --control-addr.`,
+      `${optionLabel('control-ca-cert', origins)} has no effect without --control-addr.`,
     );
     return null;
   }
   const caCertFile = ownCa === undefined ? tls?.caCertFile : resolvePath(environment.cwd, ownCa);
   if (ownCa !== undefined && caCertFile !== undefined) {
-    reportUnreadable(called('control-ca-cert', origins), caCertFile, { environment, findings });
+    reportUnreadable(optionLabel('control-ca-cert', origins), caCertFile, {
+      environment,
+      findings,
+    });
   }
   if (tls === null || caCertFile === undefined) {
     findings.problems.push(
-      `${called('control-addr', origins)} requires mutual TLS. Set --ca-cert, --server-cert, ` +
+      `${optionLabel('control-addr', origins)} requires mutual TLS. Set --ca-cert, --server-cert, ` +
         '--server-key, --peer-cert and --peer-key.',
     );
     return null;
   }
   if (listeners === undefined) return null;
-  const port = written.port ?? defaultControlPort;
-  const host = written.host ?? listeners.host;
-  const bind = await resolve(called('control-addr', origins), host, {
+  const port = address.port ?? defaultControlPort;
+  const host = address.host ?? listeners.host;
+  const bind = await resolve(optionLabel('control-addr', origins), host, {
     ...request,
     findings,
   });
   if (bind === undefined) return null;
-  reportTaken({ host: bind.ip, port }, request, findings);
+  reportPortConflict({ host: bind.ip, port }, request, findings);
   return { host: bind.ip, port, caCertFile, ...tls.server };
 }
 
-function reportTaken(
+function reportPortConflict(
   own: { readonly host: string; readonly port: number },
   { origins, listeners }: ControlRequest,
-  { problems }: OpenFindings,
+  { problems }: MutableFindings,
 ): void {
   if (listeners === undefined) return;
   const { clientListen, peerListen } = listeners.urls;
-  const of = (url: string) => {
+  const endpointOf = (url: string) => {
     const { hostname, port } = new URL(url);
     return { host: hostname.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };
   };
-  const taken = [
-    ...clientListen.map((url) => ({ ...of(url), option: 'client-addr' as const })),
-    ...peerListen.map((url) => ({ ...of(url), option: 'peer-addr' as const })),
+  const usedPorts = [
+    ...clientListen.map((url) => ({ ...endpointOf(url), option: 'client-addr' as const })),
+    ...peerListen.map((url) => ({ ...endpointOf(url), option: 'peer-addr' as const })),
     { ...listeners.gossip, option: 'gossip-addr' as const },
   ];
-  const clash = taken.find(
+  const conflict = usedPorts.find(
     ({ host, port }) =>
       port === own.port && (host === own.host || isUnspecified(host) || isUnspecified(own.host)),
   );
-  if (clash === undefined) return;
+  if (conflict === undefined) return;
   problems.push(
-    `${called('control-addr', origins)} and ${called(clash.option, origins)} both use ` +
+    `${optionLabel('control-addr', origins)} and ${optionLabel(conflict.option, origins)} both use ` +
       `${hostPort(own.host, own.port)}. Give them different ports.`,
   );
 }

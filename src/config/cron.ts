@@ -21,14 +21,14 @@ export function longestGapMs(expression: string): number | null {
     // Starts at the top of an hour, and includes a run at exactly that time.
     const runs = timesOf(expression, new Date(Date.UTC(2026, 0) - 1), 60);
     // Every active hour has the same minutes, so one hour gives all the gaps within an hour.
-    const within = runs.filter((time) => hourOf(time) === hourOf(runs[0] ?? 0));
-    const gaps = within.slice(1).map((time, at) => time - (within[at] ?? time));
-    let last = within.at(-1);
+    const firstHourRuns = runs.filter((time) => hourOf(time) === hourOf(runs[0] ?? 0));
+    const gaps = firstHourRuns.slice(1).map((time, at) => time - (firstHourRuns[at] ?? time));
+    let last = firstHourRuns.at(-1);
     for (let hours = 0; last !== undefined && hours < hoursCompared; hours += 1) {
       const [next] = timesOf(expression, new Date((hourOf(last) + 1) * hourMs - 1), 1);
       if (next === undefined) break;
       gaps.push(next - last);
-      last = next + (within.at(-1) ?? 0) - (within[0] ?? 0);
+      last = next + (firstHourRuns.at(-1) ?? 0) - (firstHourRuns[0] ?? 0);
     }
     return gaps.length === 0 ? null : Math.max(...gaps);
   } catch {

@@ -4,24 +4,24 @@ import type { Kind } from './kinds.ts';
 const pairs = /^[^=,\s]+(=[^,]*)?(,[^=,\s]+(=[^,]*)?)*$/;
 /** Requires at least one label, because a namespace alone would select everything in it. */
 const selector = new RegExp(`^(?!namespace=[^,]*$)${pairs.source.slice(1)}`);
-const words = /^[^\s,]+(,[^\s,]+)*$/;
+const commaList = /^[^\s,]+(,[^\s,]+)*$/;
 const name = /^[A-Za-z0-9._-]+(:\d+)?$/;
 
 /** The discovery methods, each with the pattern of its argument. */
 const methods = {
   'aws-autoscaling-group': /^$/,
   'ec2-tags': pairs,
-  'do-tags': new RegExp(`^$|${words.source}`),
+  'do-tags': new RegExp(`^$|${commaList.source}`),
   'gce-labels': pairs,
   'azure-tags': pairs,
   'hetzner-labels': pairs,
   'k8s-labels': selector,
-  'k8s-service': words,
+  'k8s-service': commaList,
   dns: name,
   'dns-srv': name,
   file: /^\//,
   exec: /\S/,
-  static: words,
+  static: commaList,
 } as const;
 
 export type DiscoveryName = keyof typeof methods;
@@ -34,7 +34,7 @@ export interface DiscoveryMethod {
 }
 
 /** The provider names from the second generation of the original e2d. They are case-insensitive. */
-const former: Readonly<Record<string, string>> = {
+const legacyNames: Readonly<Record<string, string>> = {
   aws: 'aws-autoscaling-group',
   digitalocean: 'do-tags',
   do: 'do-tags',
@@ -74,7 +74,7 @@ export const kubernetesService: Kind<KubernetesService> = {
 
 function parseMethod(given: string): DiscoveryMethod | undefined {
   const [, word = '', argument = ''] =
-    /^([a-z0-9-]+):?(.*)$/i.exec(former[given.toLowerCase()] ?? given) ?? [];
+    /^([a-z0-9-]+):?(.*)$/i.exec(legacyNames[given.toLowerCase()] ?? given) ?? [];
   const known = (Object.keys(methods) as DiscoveryName[]).find((one) => one === word.toLowerCase());
   return known !== undefined && methods[known].test(argument)
     ? { name: known, argument }

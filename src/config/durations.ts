@@ -9,9 +9,9 @@ const unitMs: Readonly<Record<string, number>> = {
   d: 86_400_000,
   y: 365 * 86_400_000,
 };
-const whole = /^\+?(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|ms|s|m|h|d|y))+$/;
-const longestText = 200;
-const parts = /(\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h|d|y)/g;
+const durationPattern = /^\+?(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|ms|s|m|h|d|y))+$/;
+const maxTextLength = 200;
+const partPattern = /(\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h|d|y)/g;
 
 /**
  * Parses Go's duration syntax (`30s`, `1h30m`, `1.5s`, `500ms`), extended with days and 365-day
@@ -20,9 +20,9 @@ const parts = /(\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h|d|y)/g;
 export function parseDurationMs(text: string): number | undefined {
   if (text === '0') return 0;
   // The length is limited because the regex backtracks over every split of a run of digits.
-  if (text.length > longestText || !whole.test(text)) return undefined;
+  if (text.length > maxTextLength || !durationPattern.test(text)) return undefined;
   let totalMs = 0;
-  for (const [, amount, unit = ''] of text.matchAll(parts)) {
+  for (const [, amount, unit = ''] of text.matchAll(partPattern)) {
     totalMs += Number(amount) * (unitMs[unit] ?? Number.NaN);
   }
   return totalMs;

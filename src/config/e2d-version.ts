@@ -17,9 +17,9 @@ export const e2dCommit = typeof commitOfBuild === 'undefined' ? null : commitOfB
 
 /** Finds e2d's own directory by searching upwards, which works in both src/ and dist/. */
 export function packageRoot(): string {
-  let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, 'package.json')) && folder !== dirname(folder)) {
-    folder = dirname(folder);
+  let directory = dirname(fileURLToPath(import.meta.url));
+  while (!existsSync(join(directory, 'package.json')) && directory !== dirname(directory)) {
+    directory = dirname(directory);
   }
-  return folder;
+  return directory;
 }

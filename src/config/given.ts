@@ -1,5 +1,5 @@
 /** A raw option value and its origin: `--name`, `E2D_NAME` or `name in /etc/e2d.yaml`. */
-export interface Given {
+export interface RawOption {
   /** The option's key in its table. */
   readonly option: string;
   readonly origin: string;
@@ -13,7 +13,7 @@ export interface Findings {
 }
 
 /** Findings while they are being collected. */
-export interface OpenFindings {
+export interface MutableFindings {
   readonly problems: string[];
   readonly warnings: string[];
   /**
@@ -23,8 +23,8 @@ export interface OpenFindings {
   readonly missing: string[];
 }
 
-export function openFindings({ problems, warnings }: Findings = none): OpenFindings {
+export function createFindings({ problems, warnings }: Findings = noFindings): MutableFindings {
   return { problems: [...problems], warnings: [...warnings], missing: [] };
 }
 
-const none: Findings = { problems: [], warnings: [] };
+const noFindings: Findings = { problems: [], warnings: [] };

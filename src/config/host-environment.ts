@@ -20,25 +20,25 @@ export interface HostEnvironment {
 }
 
 /** The maximum number of bytes to read. No configuration or PEM file is larger. */
-const mostFileBytes = 1024 * 1024;
+const maxFileBytes = 1024 * 1024;
 
 /**
- * Reads a file, and throws if it exceeds `mostFileBytes`. It does not check the size first, because
+ * Reads a file, and throws if it exceeds `maxFileBytes`. It does not check the size first, because
  * a device has no size and may never end.
  */
 function readSmallFile(path: string): string {
   const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
-    const { bytes, length } = startOf(file);
-    if (length > mostFileBytes) throw new Error(`it is larger than ${mostFileBytes} bytes`);
+    const { bytes, length } = readHead(file);
+    if (length > maxFileBytes) throw new Error(`it is larger than ${maxFileBytes} bytes`);
     return bytes.toString('utf8', 0, length);
   } finally {
     closeSync(file);
   }
 }
 
-function startOf(file: number): { readonly bytes: Buffer; readonly length: number } {
-  const bytes = Buffer.alloc(mostFileBytes + 1);
+function readHead(file: number): { readonly bytes: Buffer; readonly length: number } {
+  const bytes = Buffer.alloc(maxFileBytes + 1);
   let length = 0;
   for (let read = -1; read !== 0 && length < bytes.length; length += read) {
     read = readSync(file, bytes, length, bytes.length - length, null);
@@ -47,7 +47,7 @@ function startOf(file: number): { readonly bytes: Buffer; readonly length: numbe
 }
 
 /** Returns the environment of this process on this machine. */
-export function thisMachine(): HostEnvironment {
+export function realHostEnvironment(): HostEnvironment {
   return {
     env: process.env,
     cwd: process.cwd(),

@@ -1,12 +1,12 @@
 import { isIP } from 'node:net';
 import { textOf } from '../errors/e2d-error.ts';
 import { isLinkLocal, isLoopback, isUnspecified, parseAddress } from './address.ts';
-import type { OpenFindings } from './given.ts';
+import type { MutableFindings } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { TlsFiles } from './node-config.ts';
 import type { OptionValues } from './options.ts';
 import type { Origins } from './values.ts';
-import { called } from './values.ts';
+import { optionLabel } from './values.ts';
 
 /** The options of the three listeners: etcd clients, etcd peers, and gossip. */
 export const listenerNames = ['client-addr', 'peer-addr', 'gossip-addr'] as const;
@@ -31,25 +31,25 @@ export interface Host {
  */
 export async function chooseHost(
   request: ListenerRequest,
-  findings: OpenFindings,
+  findings: MutableFindings,
 ): Promise<Host | undefined> {
   const { values, origins, tls, environment } = request;
   if (values.host !== undefined) {
-    return resolve(called('host', origins), values.host, { ...request, findings });
+    return resolve(optionLabel('host', origins), values.host, { ...request, findings });
   }
-  const written = listenerNames.map((role) => values[role].host);
+  const configuredHosts = listenerNames.map((role) => values[role].host);
   if (
     values['required-cluster-size'] === 1 &&
     tls === null &&
-    written.every((host) => host === null)
+    configuredHosts.every((host) => host === null)
   ) {
     return { told: '127.0.0.1', ip: '127.0.0.1' };
   }
   const detected = firstReachableAddress(environment.networkInterfaces(), seedHosts(values));
   if (detected !== undefined) return { told: detected, ip: detected };
-  const [client] = written;
-  if (client && written.every((host) => host !== null && !isUnspecified(host))) {
-    return resolve(called('client-addr', origins), client, { ...request, findings });
+  const [client] = configuredHosts;
+  if (client && configuredHosts.every((host) => host !== null && !isUnspecified(host))) {
+    return resolve(optionLabel('client-addr', origins), client, { ...request, findings });
   }
   findings.missing.push(
     'No active network interface has a non-loopback address. Set --host to the address to use.',
@@ -61,17 +61,17 @@ export async function chooseHost(
 export function seedHosts(
   values: Pick<OptionValues, 'bootstrap-addrs' | 'peer-discovery'>,
 ): readonly string[] {
-  const named = (values['peer-discovery'] ?? [])
+  const staticSeeds = (values['peer-discovery'] ?? [])
     .filter(({ name }) => name === 'static')
     .flatMap(({ argument }) => argument.split(','))
     .map(parseAddress);
-  return [...(values['bootstrap-addrs'] ?? []), ...named].flatMap((one) => one?.host ?? []);
+  return [...(values['bootstrap-addrs'] ?? []), ...staticSeeds].flatMap((one) => one?.host ?? []);
 }
 
-interface Resolving {
+interface ResolveContext {
   readonly values: ListenerRequest['values'];
   readonly environment: HostEnvironment;
-  readonly findings: OpenFindings;
+  readonly findings: MutableFindings;
 }
 
 /**
@@ -81,7 +81,7 @@ interface Resolving {
 export async function resolve(
   origin: string,
   host: string,
-  { values, environment, findings }: Resolving,
+  { values, environment, findings }: ResolveContext,
 ): Promise<Host | undefined> {
   if (isIP(host) !== 0) return { told: host, ip: host };
   let ip: string;

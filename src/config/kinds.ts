@@ -23,8 +23,8 @@ export interface Kind<T> {
 }
 
 /** The longest duration allowed, in milliseconds: Node's timers cannot wait much longer. */
-const longestMs = 576 * 3_600_000;
-export const longestAgeMs = 100 * 365 * 24 * 3_600_000;
+const maxDurationMs = 576 * 3_600_000;
+export const maxAgeMs = 100 * 365 * 24 * 3_600_000;
 const noControlCharacters = /^\P{Cc}+$/u;
 
 export const text: Kind<string> = {
@@ -71,13 +71,13 @@ export function choice<const T extends string>(...choices: readonly T[]): Kind<T
   };
 }
 
-export function integer(least: number, most: number): Kind<number> {
+export function integer(min: number, max: number): Kind<number> {
   return {
-    allowed: `a whole number from ${least} to ${most}`,
+    allowed: `a whole number from ${min} to ${max}`,
     placeholder: 'N',
     parse: (given) => {
       const value = /^[+-]?\d+$/.test(given) ? Number(given) : Number.NaN;
-      return value >= least && value <= most ? value : undefined;
+      return value >= min && value <= max ? value : undefined;
     },
   };
 }
@@ -92,27 +92,27 @@ export function integerOf<const T extends number>(...values: readonly T[]): Kind
 }
 
 /** A duration in milliseconds within the given limits, which `allowed` describes. */
-export function durationWithin(leastMs: number, mostMs: number, allowed: string): Kind<number> {
+export function durationWithin(minMs: number, maxMs: number, allowed: string): Kind<number> {
   return {
     allowed,
     placeholder: 'DURATION',
     parse: (given) => {
       const value = parseDurationMs(given);
-      return value !== undefined && value >= leastMs && value <= mostMs ? value : undefined;
+      return value !== undefined && value >= minMs && value <= maxMs ? value : undefined;
     },
   };
 }
 
 /** A duration in milliseconds. */
-export function duration(leastMs: number): Kind<number> {
-  const range = `from ${formatDuration(leastMs)} to ${formatDuration(longestMs)}`;
-  const examples = `${leastMs <= 500 ? '500ms, ' : ''}30s, 5m or 1h30m`;
-  return durationWithin(leastMs, longestMs, `a duration ${range}, such as ${examples}`);
+export function duration(minMs: number): Kind<number> {
+  const range = `from ${formatDuration(minMs)} to ${formatDuration(maxDurationMs)}`;
+  const examples = `${minMs <= 500 ? '500ms, ' : ''}30s, 5m or 1h30m`;
+  return durationWithin(minMs, maxDurationMs, `a duration ${range}, such as ${examples}`);
 }
 
 /** A duration in milliseconds, or 0 for off. `isOff` matches the words that mean off. */
-export function durationOrOff(leastMs: number, isOff = /^off$/): Kind<number> {
-  const { allowed, placeholder, parse } = duration(leastMs);
+export function durationOrOff(minMs: number, isOff = /^off$/): Kind<number> {
+  const { allowed, placeholder, parse } = duration(minMs);
   return {
     allowed: `${allowed}, or off`,
     placeholder,
@@ -126,7 +126,7 @@ export const offOrZero = /^(off|0[a-z]*)$/;
 /** An age in milliseconds. No timer waits for it, so it may be years. */
 export const age = durationWithin(
   0,
-  longestAgeMs,
+  maxAgeMs,
   'a duration from 0 to 100y, such as 90m, 12h, 7d or 1y',
 );
 

@@ -1,10 +1,10 @@
 import { formatUrl, hostPort, isLoopback, isUnspecified } from './address.ts';
-import type { OpenFindings } from './given.ts';
+import type { MutableFindings } from './given.ts';
 import type { Host, ListenerName, ListenerRequest } from './hosts.ts';
 import { chooseHost, listenerNames, resolve } from './hosts.ts';
 import type { EtcdUrls, GossipConfig } from './node-config.ts';
 import type { Origins } from './values.ts';
-import { called } from './values.ts';
+import { optionLabel } from './values.ts';
 
 const defaultPorts = { 'client-addr': 2379, 'peer-addr': 2380, 'gossip-addr': 7980 } as const;
 
@@ -24,7 +24,7 @@ interface Listener {
 /** Decides what etcd and gossip bind and advertise. Undefined if a problem prevents that. */
 export async function decideListeners(
   request: ListenerRequest,
-  findings: OpenFindings,
+  findings: MutableFindings,
 ): Promise<Listeners | undefined> {
   const host = await chooseHost(request, findings);
   if (host === undefined) return undefined;
@@ -34,8 +34,8 @@ export async function decideListeners(
   if (client === undefined || peer === undefined || gossip === undefined) return undefined;
   const all = { 'client-addr': client, 'peer-addr': peer, 'gossip-addr': gossip };
   reportSharedPorts(all, request.origins, findings);
-  warnOfExposure(all, request, findings);
-  reportHidden(all, request, findings);
+  warnIfExposed(all, request, findings);
+  reportLoopbackOnly(all, request, findings);
   const schemes = schemesOf(request.tls);
   return {
     host: host.told,
@@ -68,21 +68,24 @@ export function schemesOf(tls: ListenerRequest['tls']) {
   }
 }
 
-interface Deciding {
+interface ListenerContext {
   readonly host: Host;
   readonly request: ListenerRequest;
-  readonly findings: OpenFindings;
+  readonly findings: MutableFindings;
 }
 
 async function decideListener(
   role: ListenerName,
-  { host, request, findings }: Deciding,
+  { host, request, findings }: ListenerContext,
 ): Promise<Listener | undefined> {
-  const written = request.values[role];
-  const port = written.port ?? defaultPorts[role];
-  if (written.host === null) return { port, bind: host.ip, advertise: host };
-  if (isUnspecified(written.host)) return { port, bind: written.host, advertise: host };
-  const own = await resolve(called(role, request.origins), written.host, { ...request, findings });
+  const address = request.values[role];
+  const port = address.port ?? defaultPorts[role];
+  if (address.host === null) return { port, bind: host.ip, advertise: host };
+  if (isUnspecified(address.host)) return { port, bind: address.host, advertise: host };
+  const own = await resolve(optionLabel(role, request.origins), address.host, {
+    ...request,
+    findings,
+  });
   return own && { port, bind: own.ip, advertise: own };
 }
 
@@ -91,28 +94,32 @@ function withLoopback(ip: string): readonly string[] {
   return isLoopback(ip) || isUnspecified(ip) ? [ip] : [ip, '127.0.0.1'];
 }
 
-type All = Readonly<Record<ListenerName, Listener>>;
+type ListenersByName = Readonly<Record<ListenerName, Listener>>;
 
-function reportSharedPorts(all: All, origins: Origins, { problems }: OpenFindings): void {
+function reportSharedPorts(
+  all: ListenersByName,
+  origins: Origins,
+  { problems }: MutableFindings,
+): void {
   for (const [index, role] of listenerNames.entries()) {
     for (const other of listenerNames.slice(index + 1)) {
       const [a, b] = [all[role], all[other]];
       const sameHost = a.bind === b.bind || isUnspecified(a.bind) || isUnspecified(b.bind);
       const loopback = role === 'client-addr' && withLoopback(a.bind).includes(b.bind);
       if (a.port !== b.port || !(sameHost || loopback)) continue;
-      const place = hostPort(isUnspecified(a.bind) ? b.bind : a.bind, a.port);
+      const sharedAddress = hostPort(isUnspecified(a.bind) ? b.bind : a.bind, a.port);
       problems.push(
-        `${called(role, origins)} and ${called(other, origins)} both use ${place}. Give them ` +
+        `${optionLabel(role, origins)} and ${optionLabel(other, origins)} both use ${sharedAddress}. Give them ` +
           'different ports.',
       );
     }
   }
 }
 
-function warnOfExposure(
-  all: All,
+function warnIfExposed(
+  all: ListenersByName,
   { values, tls }: ListenerRequest,
-  { warnings }: OpenFindings,
+  { warnings }: MutableFindings,
 ): void {
   const exposed = listenerNames.filter((role) => !isLoopback(all[role].bind));
   const etcdExposed = exposed.some((role) => role !== 'gossip-addr');
@@ -135,16 +142,16 @@ function warnOfExposure(
  * Reports the listeners that advertise a loopback address while others do not: the other machines
  * of the cluster cannot reach them.
  */
-function reportHidden(
-  all: All,
+function reportLoopbackOnly(
+  all: ListenersByName,
   { values, origins }: ListenerRequest,
-  { problems }: OpenFindings,
+  { problems }: MutableFindings,
 ): void {
-  const hidden = listenerNames.filter((role) => isLoopback(all[role].advertise.ip));
-  if (hidden.length === listenerNames.length || values['required-cluster-size'] === 1) return;
-  for (const role of hidden) {
+  const loopbackOnly = listenerNames.filter((role) => isLoopback(all[role].advertise.ip));
+  if (loopbackOnly.length === listenerNames.length || values['required-cluster-size'] === 1) return;
+  for (const role of loopbackOnly) {
     problems.push(
-      `${called(role, origins)} uses the loopback address ${all[role].advertise.ip}, which ` +
+      `${optionLabel(role, origins)} uses the loopback address ${all[role].advertise.ip}, which ` +
         "peers cannot reach. Use the same host as for this node's other addresses.",
     );
   }

@@ -4,26 +4,26 @@ import type { Address } from './address.ts';
 import { isUnspecified } from './address.ts';
 import { throwOnConfigProblems } from './bad-config.ts';
 import { decideRemoteControl } from './control-config.ts';
-import { type Findings, type Given, type OpenFindings, openFindings } from './given.ts';
+import { createFindings, type Findings, type MutableFindings, type RawOption } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import { decideListeners } from './listeners.ts';
 import type { Endpoint, NodeConfig } from './node-config.ts';
 import type { OptionValues } from './options.ts';
-import { type ChosenFile, chooseFile } from './own-file.ts';
+import { type ChosenFile, chooseConfigFile } from './own-file.ts';
 import type { Paths } from './paths.ts';
 import { controlSocketOf, resolvePaths, socketPathFits } from './paths.ts';
 import { checkDiscoveryHasSize, checkRules } from './rules.ts';
 import { withScheduleInterval } from './schedule.ts';
-import { asShadow, checkShadow, valuesOfShadow } from './shadow.ts';
+import { asShadow, checkShadow, withShadowDefaults } from './shadow.ts';
 import { decideSnapshots } from './snapshot-config.ts';
 import { decideTls, reportUnreadable, type TlsUse } from './tls-files.ts';
 import type { Origins } from './values.ts';
-import { called, readValues } from './values.ts';
+import { optionLabel, readValues } from './values.ts';
 import { fromVariables } from './variables.ts';
 
 /** The options from the command line, and the problems already found in it. */
 export interface CommandLine extends Findings {
-  readonly given: readonly Given[];
+  readonly given: readonly RawOption[];
 }
 
 /**
@@ -36,14 +36,14 @@ export async function loadConfig(
   environment: HostEnvironment,
   use: TlsUse = {},
 ): Promise<NodeConfig> {
-  const findings = openFindings(commandLine);
-  const { values, origins } = await gather(commandLine.given, environment, {
+  const findings = createFindings(commandLine);
+  const { values, origins } = await loadOptions(commandLine.given, environment, {
     findings,
     isOfNode: true,
   });
   // Rules across options can be checked only once all options are known.
   if (findings.missing.length > 0) throwOnConfigProblems(findings, help);
-  const misspelt = [...findings.warnings];
+  const earlyWarnings = [...findings.warnings];
   checkRules(values, origins, findings);
   const security = decideTls(values, origins, { ...use, environment, findings });
   const snapshots = await withScheduleInterval(
@@ -61,13 +61,13 @@ export async function loadConfig(
   const paths = resolvePaths(values, environment);
   reportLongSocketPath(paths, origins, findings);
   checkShadow(values, paths, findings);
-  const isKnown = () => isThere(join(paths.stateDir, 'identity.json'), environment);
+  const isKnown = () => fileExists(join(paths.stateDir, 'identity.json'), environment);
   checkDiscoveryHasSize(values, origins, { findings, isKnown });
-  throwOnConfigProblems({ ...findings, warnings: misspelt }, help);
+  throwOnConfigProblems({ ...findings, warnings: earlyWarnings }, help);
   if (listeners === undefined)
     throw new Error('no listen address was found, but no problem was reported');
   const config: NodeConfig = {
-    ...settled(values, environment),
+    ...basicSettings(values, environment),
     ...security,
     remoteControl,
     http: httpOf(values),
@@ -92,7 +92,7 @@ export async function loadConfig(
 }
 
 /** Also true of a file that cannot be read. */
-function isThere(path: string, { readFile }: HostEnvironment): boolean {
+function fileExists(path: string, { readFile }: HostEnvironment): boolean {
   try {
     return readFile(path) !== undefined;
   } catch (problem) {
@@ -122,14 +122,17 @@ export async function loadValues(
   { help, flags, isOfNode = true }: ValuesRequest,
   environment: HostEnvironment,
 ): Promise<OptionValues> {
-  const findings = openFindings(flags);
-  const { values } = await gather(flags.given, environment, { findings, isOfNode });
+  const findings = createFindings(flags);
+  const { values } = await loadOptions(flags.given, environment, { findings, isOfNode });
   throwOnConfigProblems(findings, help);
   return values;
 }
 
 /** The settings that say how to reach an e2d on its own machine. */
-export type Ways = Pick<NodeConfig, 'dataDir' | 'stateDir' | 'http' | 'tls' | 'observes'>;
+export type LocalAccessConfig = Pick<
+  NodeConfig,
+  'dataDir' | 'stateDir' | 'http' | 'tls' | 'observes'
+>;
 
 /**
  * Returns how to reach this e2d, and what happens to etcd when it stops. It uses only the options,
@@ -139,9 +142,12 @@ export type Ways = Pick<NodeConfig, 'dataDir' | 'stateDir' | 'http' | 'tls' | 'o
 export async function loadLocalAccessConfig(
   flags: CommandLine,
   environment: HostEnvironment,
-): Promise<Ways & Pick<NodeConfig, 'name' | 'onExit'>> {
-  const findings = openFindings(flags);
-  const { values, origins } = await gather(flags.given, environment, { findings, isOfNode: true });
+): Promise<LocalAccessConfig & Pick<NodeConfig, 'name' | 'onExit'>> {
+  const findings = createFindings(flags);
+  const { values, origins } = await loadOptions(flags.given, environment, {
+    findings,
+    isOfNode: true,
+  });
   throwOnConfigProblems(findings, help);
   const { tls } = decideTls(values, origins, { environment, findings });
   const { dataDir, stateDir } = resolvePaths(values, environment);
@@ -149,25 +155,25 @@ export async function loadLocalAccessConfig(
   return { name, dataDir, stateDir, http: httpOf(values), tls, onExit, observes: values.observe };
 }
 
-async function gather(
-  flags: readonly Given[],
+async function loadOptions(
+  flags: readonly RawOption[],
   environment: HostEnvironment,
-  { findings, isOfNode }: { readonly findings: OpenFindings; readonly isOfNode: boolean },
+  { findings, isOfNode }: { readonly findings: MutableFindings; readonly isOfNode: boolean },
 ): Promise<{ readonly values: OptionValues; readonly origins: Origins }> {
   const variables = fromVariables(environment.env, findings);
-  const chosen = chooseFile({ flags, variables }, findings);
+  const chosen = chooseConfigFile({ flags, variables }, findings);
   const isRead = chosen !== null && (isOfNode || !chosen.isOwn);
   const file = isRead ? await readFile(chosen, environment, findings) : [];
   const { values, origins } = readValues([flags, variables, file], findings);
-  return { values: valuesOfShadow(values, origins), origins };
+  return { values: withShadowDefaults(values, origins), origins };
 }
 
 async function readFile(
-  { path: written, origin, isOwn }: ChosenFile,
+  { path: configured, origin, isOwn }: ChosenFile,
   environment: HostEnvironment,
-  findings: OpenFindings,
-): Promise<readonly Given[]> {
-  const path = resolve(environment.cwd, written);
+  findings: MutableFindings,
+): Promise<readonly RawOption[]> {
+  const path = resolve(environment.cwd, configured);
   let yaml: string;
   try {
     yaml = environment.readFile(path);
@@ -188,7 +194,7 @@ async function readFile(
   }
 }
 
-function settled(values: OptionValues, environment: HostEnvironment) {
+function basicSettings(values: OptionValues, environment: HostEnvironment) {
   const healthCheckTimeoutMs = values['health-check-timeout'];
   return {
     name: values.name ?? null,
@@ -246,20 +252,20 @@ function toSeed({ host, port }: Address, own: Endpoint): Endpoint {
 }
 
 /** Anyone who can connect can read, so the default is loopback unless a host is given. */
-function httpOf({ 'http-addr': written }: OptionValues): Endpoint | null {
-  if (written === undefined) return null;
-  return { host: written.host ?? '127.0.0.1', port: written.port ?? defaultHttpPort };
+function httpOf({ 'http-addr': configured }: OptionValues): Endpoint | null {
+  if (configured === undefined) return null;
+  return { host: configured.host ?? '127.0.0.1', port: configured.port ?? defaultHttpPort };
 }
 
 function gossipKeyFileOf(values: OptionValues, { cwd }: HostEnvironment): string | null {
-  const written = values['gossip-key-file'];
-  return written === undefined ? null : resolve(cwd, written);
+  const configured = values['gossip-key-file'];
+  return configured === undefined ? null : resolve(cwd, configured);
 }
 
 function reportUnreadableKeys(
   values: OptionValues,
   origins: Origins,
-  options: { readonly environment: HostEnvironment; readonly findings: OpenFindings },
+  options: { readonly environment: HostEnvironment; readonly findings: MutableFindings },
 ): void {
   const names = [
     'snapshot-encryption-key-file',
@@ -267,9 +273,9 @@ function reportUnreadableKeys(
     'gossip-key-file',
   ] as const;
   for (const option of names) {
-    for (const written of [values[option] ?? []].flat()) {
-      const path = resolve(options.environment.cwd, written);
-      reportUnreadable(called(option, origins), path, options);
+    for (const configured of [values[option] ?? []].flat()) {
+      const path = resolve(options.environment.cwd, configured);
+      reportUnreadable(optionLabel(option, origins), path, options);
     }
   }
 }
@@ -277,13 +283,13 @@ function reportUnreadableKeys(
 function reportLongSocketPath(
   { stateDir }: Paths,
   origins: Origins,
-  { problems }: OpenFindings,
+  { problems }: MutableFindings,
 ): void {
   const socket = controlSocketOf(stateDir);
   if (socketPathFits(socket)) return;
   const origin = origins.has('state-dir')
-    ? called('state-dir', origins)
-    : called('data-dir', origins);
+    ? optionLabel('state-dir', origins)
+    : optionLabel('data-dir', origins);
   problems.push(
     `${origin} puts the control socket at "${socket}", which exceeds the limit of 107 bytes ` +
       'for a socket path. Use a shorter --state-dir.',

@@ -2,16 +2,16 @@ import { createServer, isIP } from 'node:net';
 import { isUnspecified } from './address.ts';
 import type { EtcdUrls, NodeConfig } from './node-config.ts';
 
-type Listening = Pick<NodeConfig, 'urls' | 'gossip' | 'remoteControl'>;
+type ListenConfig = Pick<NodeConfig, 'urls' | 'gossip' | 'remoteControl'>;
 
 /**
  * Returns a message about the first listen address that the machine does not have (yet), or null if
  * it has all of them.
  */
-export async function missingAddress(config: Listening): Promise<string | null> {
+export async function missingAddress(config: ListenConfig): Promise<string | null> {
   const { urls, gossip, remoteControl } = config;
   const others = [gossip.host, ...(remoteControl === null ? [] : [remoteControl.host])];
-  const ip = (await lackingAddress(urls)) ?? (await firstMissing(others));
+  const ip = (await missingEtcdAddress(urls)) ?? (await firstMissing(others));
   if (ip === null) return null;
   return (
     `Cannot listen on ${ip}, because this machine does not have that address. If that is ` +
@@ -20,7 +20,7 @@ export async function missingAddress(config: Listening): Promise<string | null> 
 }
 
 /** Returns etcd's first listen address that the machine does not have, or null. */
-function lackingAddress({ clientListen, peerListen }: EtcdUrls): Promise<string | null> {
+function missingEtcdAddress({ clientListen, peerListen }: EtcdUrls): Promise<string | null> {
   return firstMissing(addressesIn([...clientListen, ...peerListen]));
 }
 
@@ -31,8 +31,10 @@ function lackingAddress({ clientListen, peerListen }: EtcdUrls): Promise<string 
  */
 export function lackFinder(urls: EtcdUrls): () => Promise<string | null> {
   const listening = addressesIn([...urls.clientListen, ...urls.peerListen]);
-  const told = addressesIn([urls.clientAdvertise, urls.peerAdvertise]).filter((ip) => isIP(ip));
-  const present = Promise.all(told.map(async (ip) => ((await isMissing(ip)) ? [] : [ip])));
+  const advertised = addressesIn([urls.clientAdvertise, urls.peerAdvertise]).filter((ip) =>
+    isIP(ip),
+  );
+  const present = Promise.all(advertised.map(async (ip) => ((await isMissing(ip)) ? [] : [ip])));
   return async () => firstMissing([...listening, ...(await present).flat()]);
 }
 

@@ -1,7 +1,7 @@
-import type { Given, OpenFindings } from './given.ts';
+import type { MutableFindings, RawOption } from './given.ts';
 
 /** The default config file, for a machine that runs one cluster. */
-export const ownFile = '/etc/e2d.yaml';
+export const defaultConfigFile = '/etc/e2d.yaml';
 
 /** Holds one config file per cluster, such as `events.yaml`, on a machine that runs several. */
 const clusterConfigDirectory = '/etc/e2d';
@@ -26,25 +26,34 @@ export interface ChosenFile {
  * Chooses the config file: the one from `--config` or `--cluster-name`, or else the default. The
  * default file describes one specific node, so the result is null if other directories are given.
  */
-export function chooseFile(
-  { flags, variables }: { readonly flags: readonly Given[]; readonly variables: readonly Given[] },
-  { problems }: OpenFindings,
+export function chooseConfigFile(
+  {
+    flags,
+    variables,
+  }: { readonly flags: readonly RawOption[]; readonly variables: readonly RawOption[] },
+  { problems }: MutableFindings,
 ): ChosenFile | null {
-  if (new Set(flags.filter(namesFile).map(({ option }) => option)).size > 1) {
+  if (new Set(flags.filter(selectsConfigFile).map(({ option }) => option)).size > 1) {
     problems.push('--config and --cluster-name both select a config file. Use only one of them.');
   }
-  const naming = [...[...flags].reverse(), ...variables];
-  const file = naming.find(namesFile);
+  const byPrecedence = [...[...flags].reverse(), ...variables];
+  const file = byPrecedence.find(selectsConfigFile);
   if (file === undefined) {
-    const isElsewhere = naming.some(({ option }) => nodeSelectorOptions.includes(option));
-    return isElsewhere
+    const selectsOtherNode = byPrecedence.some(({ option }) =>
+      nodeSelectorOptions.includes(option),
+    );
+    return selectsOtherNode
       ? null
-      : { path: ownFile, origin: `The default config file ${ownFile}`, isOwn: true };
+      : {
+          path: defaultConfigFile,
+          origin: `The default config file ${defaultConfigFile}`,
+          isOwn: true,
+        };
   }
   const path = file.option === 'config' ? file.text : `${clusterConfigDirectory}/${file.text}.yaml`;
   return { path, origin: `${file.origin} "${path}"`, isOwn: false };
 }
 
-function namesFile({ option }: Given): boolean {
+function selectsConfigFile({ option }: RawOption): boolean {
   return option === 'config' || option === 'cluster-name';
 }

@@ -3,7 +3,7 @@ import type { HostEnvironment } from './host-environment.ts';
 import type { OptionValues } from './options.ts';
 
 /** The longest path that a Unix socket can be bound to on Linux, in bytes. */
-const longestSocketPath = 107;
+const maxSocketPathBytes = 107;
 
 export interface Paths {
   readonly dataDir: string;
@@ -32,10 +32,10 @@ export function controlSocketOf(stateDir: string): string {
 }
 
 /** Returns the directory of the event logs in a state dir. */
-export function recordingsOf(stateDir: string): string {
+export function eventLogDirOf(stateDir: string): string {
   return join(stateDir, 'events');
 }
 
 export function socketPathFits(path: string): boolean {
-  return Buffer.byteLength(path) <= longestSocketPath;
+  return Buffer.byteLength(path) <= maxSocketPathBytes;
 }

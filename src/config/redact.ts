@@ -46,7 +46,7 @@ function redactedSnapshots({ url, store: { s3 }, ...rest }: SnapshotConfig) {
  * a value that it rejects. Short values and numbers are kept, because they are not secrets and also
  * occur in other messages.
  */
-export function withoutValuesOf(extraArgs: readonly string[]): (text: string) => string {
+export function flagValueRedactor(extraArgs: readonly string[]): (text: string) => string {
   const values = extraArgs
     .map((argument) => (argument.startsWith('-') ? argument.replace(/^[^=]*=?/, '') : argument))
     .flatMap((value) => [value, ...value.split(',')])

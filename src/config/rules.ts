@@ -1,41 +1,45 @@
 import { extraArgumentProblems, parseExtraArguments } from '../etcd/flags/extra-arguments.ts';
 import { formatDuration } from './durations.ts';
-import type { OpenFindings } from './given.ts';
+import type { MutableFindings } from './given.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import { checkSnapshots } from './snapshot-rules.ts';
 import type { Origins } from './values.ts';
-import { called } from './values.ts';
+import { optionLabel } from './values.ts';
 
 /** Checks the rules that involve several options. Each value was already validated on its own. */
-export function checkRules(values: OptionValues, origins: Origins, findings: OpenFindings): void {
+export function checkRules(
+  values: OptionValues,
+  origins: Origins,
+  findings: MutableFindings,
+): void {
   checkSeeds(values, origins, findings);
   checkHealthTimes(values, origins, findings);
   checkEtcdArguments(values, origins, findings);
   checkSnapshots(values, origins, findings);
 }
 
-function checkSeeds(values: OptionValues, origins: Origins, findings: OpenFindings): void {
+function checkSeeds(values: OptionValues, origins: Origins, findings: MutableFindings): void {
   const size = values['required-cluster-size'];
   const seeds = values['bootstrap-addrs'];
   const discovery = values['peer-discovery'];
   // A shadow finds the other nodes through etcd's member list.
-  const isLost = seeds === undefined && discovery === undefined && !values.observe;
-  if (size > 1 && isLost) {
+  const hasNoPeerSource = seeds === undefined && discovery === undefined && !values.observe;
+  if (size > 1 && hasNoPeerSource) {
     if (origins.has('bootstrap-addrs')) return;
     findings.problems.push(
-      `${called('required-cluster-size', origins)} ${size} needs --bootstrap-addrs (the gossip ` +
+      `${optionLabel('required-cluster-size', origins)} ${size} needs --bootstrap-addrs (the gossip ` +
         'address of at least one other node) or --peer-discovery.',
     );
   }
   if (discovery?.some(({ name }) => name === 'do-tags') && !values['do-access-token']) {
     findings.problems.push(
-      `${called('peer-discovery', origins)} do-tags needs --do-access-token, preferably set as ` +
+      `${optionLabel('peer-discovery', origins)} do-tags needs --do-access-token, preferably set as ` +
         'an environment variable.',
     );
   }
   if (size === 1 && seeds !== undefined) {
     findings.problems.push(
-      `${called('bootstrap-addrs', origins)} lists other nodes, but the cluster size is 1. Set ` +
+      `${optionLabel('bootstrap-addrs', origins)} lists other nodes, but the cluster size is 1. Set ` +
         '-n to 3, 5 or 7 on every node, or omit --bootstrap-addrs for a single-node cluster.',
     );
   }
@@ -48,13 +52,13 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: OpenFindin
 export function checkDiscoveryHasSize(
   values: OptionValues,
   origins: Origins,
-  { findings, isKnown }: { readonly findings: OpenFindings; readonly isKnown: () => boolean },
+  { findings, isKnown }: { readonly findings: MutableFindings; readonly isKnown: () => boolean },
 ): void {
   if (values['peer-discovery'] === undefined || origins.has('required-cluster-size')) return;
   // An existing node's disk may be mounted late, so a node that looks new waits and does not exit.
   const list = isKnown() ? findings.warnings : findings.missing;
   list.push(
-    `${called('peer-discovery', origins)} is set, but the cluster size is not. Set -n to 3, 5 ` +
+    `${optionLabel('peer-discovery', origins)} is set, but the cluster size is not. Set -n to 3, 5 ` +
       'or 7 on every node, or use -n 1 for a single-node cluster.',
   );
 }
@@ -62,22 +66,26 @@ export function checkDiscoveryHasSize(
 function checkHealthTimes(
   values: OptionValues,
   origins: Origins,
-  { problems }: OpenFindings,
+  { problems }: MutableFindings,
 ): void {
   const intervalMs = values['health-check-interval'];
   const timeoutMs = values['health-check-timeout'];
   if (intervalMs === undefined || intervalMs < timeoutMs) return;
   problems.push(
-    `${called('health-check-interval', origins)} ${formatDuration(intervalMs)} must be less than ` +
+    `${optionLabel('health-check-interval', origins)} ${formatDuration(intervalMs)} must be less than ` +
       `--health-check-timeout, which is ${formatDuration(timeoutMs)}.`,
   );
 }
 
-function checkEtcdArguments(values: OptionValues, origins: Origins, findings: OpenFindings): void {
+function checkEtcdArguments(
+  values: OptionValues,
+  origins: Origins,
+  findings: MutableFindings,
+): void {
   const args = values['etcd-extra-args'] ?? [];
   const report = (option: OptionName, problems: readonly string[]) => {
     for (const problem of problems) {
-      findings.problems.push(`${called(option, origins)} cannot be used: ${problem}.`);
+      findings.problems.push(`${optionLabel(option, origins)} cannot be used: ${problem}.`);
     }
   };
   report('etcd-extra-args', extraArgumentProblems(args));
@@ -85,7 +93,7 @@ function checkEtcdArguments(values: OptionValues, origins: Origins, findings: Op
   for (const { flag } of parseExtraArguments(args).flags) {
     if (!flag.startsWith('unsafe-')) continue;
     findings.warnings.push(
-      `${called('etcd-extra-args', origins)} includes --${flag}, which can make etcd lose writes.`,
+      `${optionLabel('etcd-extra-args', origins)} includes --${flag}, which can make etcd lose writes.`,
     );
   }
 }

@@ -1,7 +1,7 @@
-import type { OpenFindings } from './given.ts';
+import type { MutableFindings } from './given.ts';
 import type { SnapshotConfig } from './node-config.ts';
 import { snapshotOptions } from './snapshot-options.ts';
-import { called, type Origins } from './values.ts';
+import { type Origins, optionLabel } from './values.ts';
 
 /**
  * Sets `intervalMs` to the longest gap of the snapshot schedule, if there is one. An invalid
@@ -10,7 +10,7 @@ import { called, type Origins } from './values.ts';
 export async function withScheduleInterval(
   snapshots: SnapshotConfig | null,
   origins: Origins,
-  { problems }: Pick<OpenFindings, 'problems'>,
+  { problems }: Pick<MutableFindings, 'problems'>,
 ): Promise<SnapshotConfig | null> {
   if (snapshots === null || snapshots.schedule === null) return snapshots;
   const { longestGapMs } = await import('./cron.ts');
@@ -18,6 +18,6 @@ export async function withScheduleInterval(
   if (intervalMs !== null) return { ...snapshots, intervalMs };
   const given = JSON.stringify(snapshots.schedule);
   const { allowed } = snapshotOptions['snapshot-schedule'].kind;
-  problems.push(`${called('snapshot-schedule', origins)} ${given} must be ${allowed}.`);
+  problems.push(`${optionLabel('snapshot-schedule', origins)} ${given} must be ${allowed}.`);
   return snapshots;
 }

@@ -1,5 +1,5 @@
 import { relative } from 'node:path';
-import type { OpenFindings } from './given.ts';
+import type { MutableFindings } from './given.ts';
 import type { NodeConfig } from './node-config.ts';
 import type { OptionValues } from './options.ts';
 import type { Paths } from './paths.ts';
@@ -9,7 +9,7 @@ import type { Origins } from './values.ts';
 const gossipPort = 7983;
 
 /** Gives a shadow (`--observe`) its own gossip port, unless an operator has set one. */
-export function valuesOfShadow(values: OptionValues, origins: Origins): OptionValues {
+export function withShadowDefaults(values: OptionValues, origins: Origins): OptionValues {
   if (!values.observe || origins.has('gossip-addr')) return values;
   return { ...values, 'gossip-addr': { host: null, port: gossipPort } };
 }
@@ -18,7 +18,7 @@ export function valuesOfShadow(values: OptionValues, origins: Origins): OptionVa
 export function checkShadow(
   { observe }: OptionValues,
   { dataDir, stateDir }: Paths,
-  { problems }: OpenFindings,
+  { problems }: MutableFindings,
 ): void {
   if (!observe || relative(dataDir, stateDir).startsWith('..')) return;
   problems.push(

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { AccessKey, S3Settings } from '../backup/store/store-settings.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { throwOnConfigProblems } from './bad-config.ts';
-import { openFindings } from './given.ts';
+import { createFindings } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { SnapshotConfig, SnapshotKeyFile } from './node-config.ts';
 import type { SnapshotValues } from './snapshot-rules.ts';
@@ -20,7 +20,7 @@ export function snapshotConfigOf(
   directory: WorkingDirectory,
   help = 'e2d run --help',
 ): SnapshotConfig {
-  const findings = openFindings();
+  const findings = createFindings();
   checkSnapshots(values, new Map(), findings);
   throwOnConfigProblems({ ...findings, warnings: [] }, help);
   const config = decideSnapshots(values, directory);
@@ -45,7 +45,7 @@ export function decideSnapshots(
     url,
     compression: values['snapshot-compression'],
     ...decideKeys(values, directory),
-    intervalMs: values['snapshot-interval'] ?? usualIntervalMs,
+    intervalMs: values['snapshot-interval'] ?? defaultIntervalMs,
     schedule: values['snapshot-schedule'] ?? null,
     backupDelayMs: decideDelay(values),
     fullIntervalMs: values['backup-full-interval'],
@@ -67,8 +67,8 @@ export function decideSnapshots(
 }
 
 const monthMs = 30 * 24 * 3_600_000;
-const usualIntervalMs = 60_000;
-const usualDelayMs = 5_000;
+const defaultIntervalMs = 60_000;
+const defaultDelayMs = 5_000;
 
 /**
  * Continuous backup makes snapshots rare. It is therefore off by default if the operator has set
@@ -76,11 +76,12 @@ const usualDelayMs = 5_000;
  * snapshots.
  */
 function decideDelay(values: SnapshotValues): number | null {
-  const isTimed = (values['snapshot-interval'] ?? values['snapshot-schedule']) !== undefined;
-  const delayMs = values['backup-delay'] ?? (isTimed || values['control-store'] ? 0 : usualDelayMs);
+  const hasSchedule = (values['snapshot-interval'] ?? values['snapshot-schedule']) !== undefined;
+  const delayMs =
+    values['backup-delay'] ?? (hasSchedule || values['control-store'] ? 0 : defaultDelayMs);
   // Each upload of changes takes one request.
-  const most = values['backup-max-requests'] ?? Number.POSITIVE_INFINITY;
-  return delayMs ? Math.max(delayMs, Math.ceil(monthMs / most)) : null;
+  const maxRequests = values['backup-max-requests'] ?? Number.POSITIVE_INFINITY;
+  return delayMs ? Math.max(delayMs, Math.ceil(monthMs / maxRequests)) : null;
 }
 
 /** Returns all key files that may be needed for a snapshot that is not read from a backup store. */
@@ -96,12 +97,12 @@ function decideKeys(
   values: SnapshotValues,
   { cwd }: WorkingDirectory,
 ): Pick<SnapshotConfig, 'encryptionKeyFile' | 'readKeyFiles'> {
-  const named = (kind: SnapshotKeyFile['kind'], written: string | undefined) =>
-    written === undefined ? null : { kind, path: resolve(cwd, written) };
-  const keyFile = named('key-file', values['snapshot-encryption-key-file']);
-  const caKey = named('ca-key', values['ca-key']);
+  const keyFileOf = (kind: SnapshotKeyFile['kind'], configured: string | undefined) =>
+    configured === undefined ? null : { kind, path: resolve(cwd, configured) };
+  const keyFile = keyFileOf('key-file', values['snapshot-encryption-key-file']);
+  const caKey = keyFileOf('ca-key', values['ca-key']);
   const others = (values['snapshot-decryption-key-file'] ?? []).map((path) =>
-    named('either', path),
+    keyFileOf('either', path),
   );
   return {
     encryptionKeyFile: keyFile ?? (values['snapshot-encryption'] ? caKey : null),

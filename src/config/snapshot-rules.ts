@@ -1,10 +1,10 @@
 import { parseStoreUrl, type StoreLocation } from '../backup/store/store-url.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import type { OpenFindings } from './given.ts';
+import type { MutableFindings } from './given.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import { snapshotOptionNames, type snapshotOptions } from './snapshot-options.ts';
 import type { Origins } from './values.ts';
-import { called } from './values.ts';
+import { optionLabel } from './values.ts';
 
 /** The options that snapshots depend on. */
 export type SnapshotValues = Pick<OptionValues, keyof typeof snapshotOptions | 'ca-key'>;
@@ -13,12 +13,12 @@ export type SnapshotValues = Pick<OptionValues, keyof typeof snapshotOptions | '
 export function checkSnapshots(
   values: SnapshotValues,
   origins: Origins,
-  findings: OpenFindings,
+  findings: MutableFindings,
 ): void {
-  const location = locate(values, origins, findings);
+  const location = parseLocation(values, origins, findings);
   if (location?.kind === 'file' && !location.path.startsWith('/')) {
     findings.warnings.push(
-      `${called('snapshot-backup-url', origins)} ${location.place} is relative to the working ` +
+      `${optionLabel('snapshot-backup-url', origins)} ${location.place} is relative to the working ` +
         `directory. For /${location.path}, write file:///${location.path}.`,
     );
   }
@@ -27,19 +27,19 @@ export function checkSnapshots(
   checkPair(['do-spaces-key', 'do-spaces-secret'], { values, origins, findings });
   // An invalid URL is already reported with its value, and says nothing about the other options.
   if (values['snapshot-backup-url'] === undefined && origins.has('snapshot-backup-url')) return;
-  const idle = idleOptions(values, location);
-  for (const name of idle.names) {
+  const ineffective = ineffectiveOptions(values, location);
+  for (const name of ineffective.names) {
     if (!origins.has(name)) continue;
-    const isOfService = serviceOptions.some((one) => one === name);
-    if (values['snapshot-backup-url'] === undefined && !isOfService) {
+    const isServiceOption = serviceOptions.some((one) => one === name);
+    if (values['snapshot-backup-url'] === undefined && !isServiceOption) {
       // An operator who sets snapshot options expects snapshots to be taken.
       findings.problems.push(
-        `${called(name, origins)} is set without --snapshot-backup-url, so no snapshots would ` +
+        `${optionLabel(name, origins)} is set without --snapshot-backup-url, so no snapshots would ` +
           'be taken. Set a backup store, or remove the option.',
       );
       continue;
     }
-    findings.warnings.push(`${called(name, origins)} has no effect ${idle.condition}.`);
+    findings.warnings.push(`${optionLabel(name, origins)} has no effect ${ineffective.condition}.`);
   }
 }
 
@@ -47,10 +47,10 @@ export function checkSnapshots(
  * Parses the backup store's URL. Returns undefined if there is none, or if it is invalid, which is
  * reported as a problem.
  */
-function locate(
+function parseLocation(
   values: SnapshotValues,
   origins: Origins,
-  { problems }: OpenFindings,
+  { problems }: MutableFindings,
 ): StoreLocation | undefined {
   const url = values['snapshot-backup-url'];
   if (url === undefined) return undefined;
@@ -58,7 +58,7 @@ function locate(
     return parseStoreUrl(url);
   } catch (error) {
     if (!(error instanceof E2dError)) throw error;
-    const origin = called('snapshot-backup-url', origins);
+    const origin = optionLabel('snapshot-backup-url', origins);
     problems.push(`${origin} cannot be used. ${error.message} ${error.remedy ?? ''}`.trim());
     return undefined;
   }
@@ -67,42 +67,42 @@ function locate(
 function checkEncryption(
   values: SnapshotValues,
   origins: Origins,
-  { problems, warnings }: OpenFindings,
+  { problems, warnings }: MutableFindings,
 ): void {
-  const asked = values['snapshot-encryption'];
+  const isRequested = values['snapshot-encryption'];
   const hasKeyFile = values['snapshot-encryption-key-file'] !== undefined;
-  const encryption = called('snapshot-encryption', origins);
-  if (asked && !hasKeyFile && values['ca-key'] === undefined) {
+  const encryption = optionLabel('snapshot-encryption', origins);
+  if (isRequested && !hasKeyFile && values['ca-key'] === undefined) {
     problems.push(
       `${encryption} needs --ca-key (to derive the key from) or --snapshot-encryption-key-file.`,
     );
   }
-  if (!asked && hasKeyFile && origins.has('snapshot-encryption')) {
+  if (!isRequested && hasKeyFile && origins.has('snapshot-encryption')) {
     problems.push(
-      `${encryption} false conflicts with ${called('snapshot-encryption-key-file', origins)}, ` +
+      `${encryption} false conflicts with ${optionLabel('snapshot-encryption-key-file', origins)}, ` +
         'which turns encryption on.',
     );
   }
-  if (values['snapshot-compression'] && (asked || hasKeyFile)) {
+  if (values['snapshot-compression'] && (isRequested || hasKeyFile)) {
     warnings.push(
-      `${called('snapshot-compression', origins)} has no effect on encrypted snapshots.`,
+      `${optionLabel('snapshot-compression', origins)} has no effect on encrypted snapshots.`,
     );
   }
 }
 
-interface Checking {
+interface CheckContext {
   readonly values: SnapshotValues;
   readonly origins: Origins;
-  readonly findings: OpenFindings;
+  readonly findings: MutableFindings;
 }
 
 function checkPair(
   pair: readonly [keyof SnapshotValues, keyof SnapshotValues],
-  { values, origins, findings }: Checking,
+  { values, origins, findings }: CheckContext,
 ): void {
   const [present, missing] = values[pair[0]] === undefined ? [pair[1], pair[0]] : pair;
   if (values[present] === undefined || values[missing] !== undefined) return;
-  findings.problems.push(`${called(present, origins)} also needs --${missing}.`);
+  findings.problems.push(`${optionLabel(present, origins)} also needs --${missing}.`);
 }
 
 const spacesOptions = ['do-spaces-key', 'do-spaces-secret'] as const;
@@ -121,13 +121,16 @@ const s3Options = [
 const azureOptions = ['azure-account'] as const;
 const serviceOptions = [...s3Options, ...azureOptions] as const;
 
-interface IdleOptions {
+interface IneffectiveOptions {
   readonly names: readonly OptionName[];
   readonly condition: string;
 }
 
 /** Returns the options that have no effect with this backup store, and the reason. */
-function idleOptions(values: SnapshotValues, location: StoreLocation | undefined): IdleOptions {
+function ineffectiveOptions(
+  values: SnapshotValues,
+  location: StoreLocation | undefined,
+): IneffectiveOptions {
   if (values['snapshot-backup-url'] === undefined) {
     return { names: snapshotOptionNames, condition: 'without --snapshot-backup-url' };
   }

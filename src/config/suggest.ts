@@ -1,15 +1,15 @@
 /** The maximum word length in characters. A longer word is not a mistyped name. */
-const longestWord = 100;
+const maxWordLength = 100;
 
 /** The known word nearest to a mistyped one, or undefined when none is near. */
 export function nearest(word: string, known: Iterable<string>): string | undefined {
-  if (word.length > longestWord) return undefined;
-  const wanted = plain(word);
+  if (word.length > maxWordLength) return undefined;
+  const wanted = normalize(word);
   let best: string | undefined;
-  const furthest = Math.min(Math.max(1, Math.floor(wanted.length / 3)), wanted.length - 1);
-  let bestDistance = furthest + 1;
+  const maxDistance = Math.min(Math.max(1, Math.floor(wanted.length / 3)), wanted.length - 1);
+  let bestDistance = maxDistance + 1;
   for (const candidate of known) {
-    const distance = editDistance(wanted, plain(candidate));
+    const distance = editDistance(wanted, normalize(candidate));
     if (distance < bestDistance) [best, bestDistance] = [candidate, distance];
   }
   return best;
@@ -22,7 +22,7 @@ export function didYouMean(word: string, known: Iterable<string>): string {
 }
 
 /** `dataDir`, `data_dir`, `--data-dir` and `DATA-DIR` are the same word. */
-function plain(word: string): string {
+function normalize(word: string): string {
   return word.toLowerCase().replace(/[^a-z0-9]/g, '');
 }
 

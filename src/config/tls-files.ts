@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { textOf } from '../errors/e2d-error.ts';
-import type { OpenFindings } from './given.ts';
+import type { MutableFindings } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { KeyPairFiles, TlsFiles } from './node-config.ts';
 import type { OptionValues } from './options.ts';
 import type { Origins } from './values.ts';
-import { called } from './values.ts';
+import { optionLabel } from './values.ts';
 
 const fileOptions = [
   'ca-cert',
@@ -24,7 +24,7 @@ type Paths = ReadonlyMap<FileOption, string>;
 /**
  * The options that turn TLS on. `ca-key` does not, because it can be used to encrypt only gossip.
  */
-const asksForTls = fileOptions.filter((option) => option !== 'ca-key');
+const tlsEnablingOptions = fileOptions.filter((option) => option !== 'ca-key');
 
 export interface TlsDecision {
   readonly tls: TlsFiles | null;
@@ -39,24 +39,24 @@ export interface TlsUse {
 export function decideTls(
   values: OptionValues,
   origins: Origins,
-  options: TlsUse & { readonly environment: HostEnvironment; readonly findings: OpenFindings },
+  options: TlsUse & { readonly environment: HostEnvironment; readonly findings: MutableFindings },
 ): TlsDecision {
   const { environment, findings } = options;
   const paths = new Map<FileOption, string>();
   for (const option of fileOptions) {
-    const written = values[option];
-    if (written === undefined) continue;
-    const path = resolve(environment.cwd, written);
+    const configured = values[option];
+    if (configured === undefined) continue;
+    const path = resolve(environment.cwd, configured);
     paths.set(option, path);
-    reportUnreadable(called(option, origins), path, options);
+    reportUnreadable(optionLabel(option, origins), path, options);
   }
-  const standIn = options.isClientOnly ? pair(paths, 'client') : undefined;
-  reportMissing({ paths, origins, findings }, standIn === undefined);
+  const fallbackPair = options.isClientOnly ? pair(paths, 'client') : undefined;
+  reportMissing({ paths, origins, findings }, fallbackPair === undefined);
   reportMigration(values, { paths, origins, findings });
   reportClientAuth(values, { paths, origins, findings });
   const caCertFile = paths.get('ca-cert');
-  const server = pair(paths, 'server') ?? standIn;
-  const peer = pair(paths, 'peer') ?? standIn;
+  const server = pair(paths, 'server') ?? fallbackPair;
+  const peer = pair(paths, 'peer') ?? fallbackPair;
   const complete = caCertFile !== undefined && server !== undefined && peer !== undefined;
   return {
     tls: complete
@@ -78,41 +78,41 @@ export function decideTls(
 export function reportUnreadable(
   origin: string,
   path: string,
-  { environment, findings }: { environment: HostEnvironment; findings: OpenFindings },
+  { environment, findings }: { environment: HostEnvironment; findings: MutableFindings },
 ): void {
   try {
     environment.readFile(path);
   } catch (error) {
     const isForbidden = error instanceof Error && 'code' in error && error.code === 'EACCES';
-    const who = isForbidden ? `. Give user ${environment.userName} read access` : '';
-    findings.missing.push(`${origin} "${path}" cannot be read (${textOf(error)})${who}.`);
+    const accessHint = isForbidden ? `. Give user ${environment.userName} read access` : '';
+    findings.missing.push(`${origin} "${path}" cannot be read (${textOf(error)})${accessHint}.`);
   }
 }
 
 /** Client and peer TLS must be configured together. With only half, etcd could not reach itself. */
 function reportMissing(
-  { paths, origins, findings }: { paths: Paths; origins: Origins; findings: OpenFindings },
+  { paths, origins, findings }: { paths: Paths; origins: Origins; findings: MutableFindings },
   needsEtcdCertificates: boolean,
 ): void {
   const { problems } = findings;
-  const [first] = asksForTls.filter((option) => paths.has(option));
+  const [first] = tlsEnablingOptions.filter((option) => paths.has(option));
   if (first === undefined) return;
   for (const role of ['server', 'peer', 'client'] as const) {
     const [cert, key] = [`${role}-cert`, `${role}-key`] as const;
     if (paths.has(cert) === paths.has(key)) continue;
     const [given, missing] = paths.has(cert) ? [cert, key] : [key, cert];
-    problems.push(`${called(given, origins)} is set without --${missing}.`);
+    problems.push(`${optionLabel(given, origins)} is set without --${missing}.`);
   }
-  const asker = `${called(first, origins)} turns on TLS, which also needs`;
+  const prefix = `${optionLabel(first, origins)} turns on TLS, which also needs`;
   if (!paths.has('ca-cert')) {
-    problems.push(`${asker} --ca-cert to verify certificates.`);
+    problems.push(`${prefix} --ca-cert to verify certificates.`);
   }
   if (!needsEtcdCertificates) return;
   if (!paths.has('server-cert') && !paths.has('server-key')) {
-    problems.push(`${asker} --server-cert and --server-key for client connections.`);
+    problems.push(`${prefix} --server-cert and --server-key for client connections.`);
   }
   if (!paths.has('peer-cert') && !paths.has('peer-key')) {
-    problems.push(`${asker} --peer-cert and --peer-key for peer connections.`);
+    problems.push(`${prefix} --peer-cert and --peer-key for peer connections.`);
   }
 }
 
@@ -122,10 +122,10 @@ function reportMissing(
  */
 function reportClientAuth(
   values: OptionValues,
-  { paths, origins, findings }: { paths: Paths; origins: Origins; findings: OpenFindings },
+  { paths, origins, findings }: { paths: Paths; origins: Origins; findings: MutableFindings },
 ): void {
-  const tls = asksForTls.some((option) => paths.has(option));
-  const origin = called('client-cert-auth', origins);
+  const tls = tlsEnablingOptions.some((option) => paths.has(option));
+  const origin = optionLabel('client-cert-auth', origins);
   if (tls && !values['client-cert-auth']) {
     findings.warnings.push(
       `etcd does not require client certificates, because ${origin} is false. Anyone who can ` +
@@ -141,12 +141,12 @@ function reportClientAuth(
 
 function reportMigration(
   values: OptionValues,
-  { paths, origins, findings }: { paths: Paths; origins: Origins; findings: OpenFindings },
+  { paths, origins, findings }: { paths: Paths; origins: Origins; findings: MutableFindings },
 ): void {
   if (values['tls-migration'] === undefined) return;
-  if (asksForTls.some((option) => paths.has(option))) return;
+  if (tlsEnablingOptions.some((option) => paths.has(option))) return;
   findings.problems.push(
-    `${called('tls-migration', origins)} is set without TLS. Also set --ca-cert, ` +
+    `${optionLabel('tls-migration', origins)} is set without TLS. Also set --ca-cert, ` +
       '--server-cert, --server-key, --peer-cert and --peer-key.',
   );
 }

@@ -1,11 +1,11 @@
-import { shortened } from '../errors/shown.ts';
-import type { Given, OpenFindings } from './given.ts';
+import { truncateText } from '../errors/shown.ts';
+import type { MutableFindings, RawOption } from './given.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import { optionNames, optionOf } from './options.ts';
 import { withoutUser } from './redact.ts';
 
 /** The maximum number of characters of a value to quote in a problem. */
-const mostShown = 200;
+const maxShownLength = 200;
 
 /** Where each value came from, for messages about combinations of options. */
 export type Origins = ReadonlyMap<OptionName, string>;
@@ -15,8 +15,8 @@ export type Origins = ReadonlyMap<OptionName, string>;
  * invalid value is reported as a problem, and the option keeps its default.
  */
 export function readValues(
-  sources: readonly (readonly Given[])[],
-  findings: OpenFindings,
+  sources: readonly (readonly RawOption[])[],
+  findings: MutableFindings,
 ): { readonly values: OptionValues; readonly origins: Origins } {
   const origins = new Map<OptionName, string>();
   const values: Partial<Record<OptionName, unknown>> = {};
@@ -28,7 +28,7 @@ export function readValues(
     if (given !== undefined && read === undefined) {
       const shown = option.secret
         ? ' (value hidden)'
-        : ` ${JSON.stringify(shortened(withoutUser(given.text), mostShown))}`;
+        : ` ${JSON.stringify(truncateText(withoutUser(given.text), maxShownLength))}`;
       findings.problems.push(`${given.origin}${shown} must be ${option.kind.allowed}.`);
     }
     values[name] =
@@ -41,7 +41,10 @@ export function readValues(
  * Finds an option in the first source that sets it. For a repeated flag, it joins all values if the
  * option is a list, and otherwise returns the last.
  */
-function firstGiven(name: OptionName, sources: readonly (readonly Given[])[]): Given | undefined {
+function firstGiven(
+  name: OptionName,
+  sources: readonly (readonly RawOption[])[],
+): RawOption | undefined {
   for (const source of sources) {
     const all = source.filter(({ option }) => option === name);
     const last = all.at(-1);
@@ -55,6 +58,6 @@ function firstGiven(name: OptionName, sources: readonly (readonly Given[])[]): G
 }
 
 /** Returns an option's name for a message: as the user gave it, or else as a flag. */
-export function called(name: OptionName, origins: Origins): string {
+export function optionLabel(name: OptionName, origins: Origins): string {
   return origins.get(name) ?? `--${name}`;
 }

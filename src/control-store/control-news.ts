@@ -2,7 +2,7 @@ import type { NodeContext } from '../../machines/context.ts';
 import type { ControlStep } from '../../machines/control-store/next-step.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
-import type { News } from '../runtime/news.ts';
+import type { LogEvent } from '../runtime/news.ts';
 
 /** Returns a warning that explains why the control files are not being applied, or null. */
 export function controlWarning({ control }: NodeContext): string | null {
@@ -11,23 +11,23 @@ export function controlWarning({ control }: NodeContext): string | null {
 }
 
 /** Logs what was applied from the control files, because their author is not there to see it. */
-export function controlLogEvents({ effects }: Pick<DriverEntry, 'effects'>): readonly News[] {
+export function controlLogEvents({ effects }: Pick<DriverEntry, 'effects'>): readonly LogEvent[] {
   const effect = effects.find(({ id }) => id === 'followControl');
   if (effect?.kind !== 'start') return [];
   const { step } = effect.input as NodeEffects['followControl']['input'];
-  const sentence = inWords(step);
+  const sentence = describeStep(step);
   return sentence === null ? [] : [{ level: 'warn', news: 'control.order', sentence }];
 }
 
-function inWords(step: ControlStep): string | null {
+function describeStep(step: ControlStep): string | null {
   switch (step.kind) {
     case 'order': {
       const { memberCount, etcdVersion } = step.wanted;
-      const wanted = [
+      const desired = [
         ...(memberCount === undefined ? [] : [`${memberCount} members`]),
         ...(etcdVersion === undefined ? [] : [`etcd ${etcdVersion}`]),
       ];
-      return `the control store requests ${wanted.join(' and ')}`;
+      return `the control store requests ${desired.join(' and ')}`;
     }
     case 'restore':
       return `the control store requests a rollback to ${step.command.backup}`;

@@ -1,9 +1,13 @@
 import type { ClusterSpec, ControlCommand } from '../../machines/control-store/control-files.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
 import { lastRequestedSettings } from '../../machines/rolling-restart/next-settings.ts';
-import { storeOf } from '../backup/snapshots/store-of.ts';
-import { writeAgreed } from '../etcd/membership/agreed-spec.ts';
-import { orderSettings, orderSize, readOrders } from '../etcd/membership/member-orders.ts';
+import { requireBackupStore } from '../backup/snapshots/store-of.ts';
+import { writeAgreedSpec } from '../etcd/membership/agreed-spec.ts';
+import {
+  readClusterRequests,
+  requestResize,
+  requestSettings,
+} from '../etcd/membership/member-orders.ts';
 import { enforcePreflight } from '../preflight/enforce.ts';
 import { changeToVersion, planVersion } from '../rolling-restart/plan-version.ts';
 import { checkRestarts, checkSize } from '../rolling-restart/preflight/check-request.ts';
@@ -13,7 +17,7 @@ import type { NodeResources } from '../runtime/resources.ts';
 import {
   markCreated,
   removeCommand,
-  writeAnswer,
+  writeCommandResponse,
   writeOwner,
   writeSpec,
 } from './files/write-control.ts';
@@ -32,13 +36,18 @@ export async function followControl(
   signal: AbortSignal,
 ): Promise<null> {
   const { own, clock, host } = resources;
-  const objects = await storeOf(host).openControl(signal);
+  const objects = await requireBackupStore(host).openControl(signal);
   const bounds = { signal, timeoutMs };
-  const agree = (spec: ClusterSpec | null) => writeAgreed(own, { lineage, spec }, bounds);
+  const recordAgreed = (spec: ClusterSpec | null) =>
+    writeAgreedSpec(own, { lineage, spec }, bounds);
   /** Write the response first, so that it exists by the time the command disappears. */
-  const answer = async (command: ControlCommand, sentence: string) => {
+  const respond = async (command: ControlCommand, sentence: string) => {
     const answeredAt = clock.wallTime().toISOString();
-    await writeAnswer(objects, { backup: command.backup, sentence, answeredAt }, { signal });
+    await writeCommandResponse(
+      objects,
+      { backup: command.backup, sentence, answeredAt },
+      { signal },
+    );
     await removeCommand(objects, command, { signal });
   };
   switch (step.kind) {
@@ -48,30 +57,33 @@ export async function followControl(
     case 'begin':
       for (const command of step.commands) {
         const isDone = command.backup === step.restoredFrom;
-        const old = `ignored, because the command is older than the cluster's lineage ${lineage}`;
-        await answer(command, isDone ? 'the cluster was restored from this backup' : old);
+        const ignoredMessage = `ignored, because the command is older than the cluster's lineage ${lineage}`;
+        await respond(
+          command,
+          isDone ? 'the cluster was restored from this backup' : ignoredMessage,
+        );
       }
-      await agree(null);
+      await recordAgreed(null);
       break;
     case 'mark':
       await markCreated(objects, clock.wallTime(), { signal });
       break;
     case 'write':
       await writeSpec(objects, step.spec, { signal });
-      await agree(step.spec);
+      await recordAgreed(step.spec);
       break;
     case 'agree':
-      await agree(step.spec);
+      await recordAgreed(step.spec);
       break;
     case 'order':
-      await order(resources, step.wanted, signal);
-      await agree(step.spec);
+      await setDesiredState(resources, step.wanted, signal);
+      await recordAgreed(step.spec);
       break;
     case 'refuse':
-      await answer(step.command, `refused, because ${step.why}`);
+      await respond(step.command, `refused, because ${step.why}`);
       break;
     case 'restore':
-      await answer(
+      await respond(
         step.command,
         'the rollback was requested. Run "e2d status" to see its progress',
       );
@@ -83,7 +95,7 @@ export async function followControl(
 const by = 'the control store';
 
 /** Sets the desired state, as "e2d cluster set" would. */
-async function order(
+async function setDesiredState(
   { own, endpoints, clock, config, host }: NodeResources,
   { memberCount, etcdVersion }: Partial<ClusterSpec>,
   signal: AbortSignal,
@@ -91,7 +103,7 @@ async function order(
   const bounds = { signal, timeoutMs };
   const at = clock.wallTime();
   const parts = { own, endpoints, signal };
-  const { record } = await readOrders(own, bounds);
+  const { record } = await readClusterRequests(own, bounds);
   if (memberCount !== undefined) enforcePreflight(await checkSize(memberCount, record, parts));
   if (etcdVersion !== undefined) {
     const { cacheDir } = config.etcd;
@@ -102,7 +114,7 @@ async function order(
     const after = { ...record, wantedSettings: change.changed(lastRequestedSettings(record)) };
     const checkNode = async (launches: LaunchPlan) => host.preflight?.(launches, signal) ?? [];
     enforcePreflight(await checkRestarts({ before: record, after }, parts, checkNode));
-    await orderSettings(own, { by, at, ...change }, bounds);
+    await requestSettings(own, { by, at, ...change }, bounds);
   }
-  if (memberCount !== undefined) await orderSize(own, { by, at, size: memberCount }, bounds);
+  if (memberCount !== undefined) await requestResize(own, { by, at, size: memberCount }, bounds);
 }

@@ -2,19 +2,19 @@ import { isDeepStrictEqual } from 'node:util';
 import { catchError, distinctUntilChanged, map, type Observable, of } from 'rxjs';
 import type { ControlReading } from '../../machines/control-store/control-files.ts';
 import type { NodeObservers } from '../../machines/effects.ts';
-import { seatsOf } from '../../machines/membership/size.ts';
+import { desiredSizeOf } from '../../machines/membership/size.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { lastRequestedSettings } from '../../machines/rolling-restart/next-settings.ts';
-import { storeOf } from '../backup/snapshots/store-of.ts';
-import { readAgreed } from '../etcd/membership/agreed-spec.ts';
-import { readOrders } from '../etcd/membership/member-orders.ts';
+import { requireBackupStore } from '../backup/snapshots/store-of.ts';
+import { readAgreedSpec } from '../etcd/membership/agreed-spec.ts';
+import { readClusterRequests } from '../etcd/membership/member-orders.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 import { toFault } from '../runtime/to-fault.ts';
 import { readControl } from './files/read-control.ts';
 
 /** An operator should see within a minute that a command has been picked up. */
-const longestPauseMs = 30_000;
+const maxReadIntervalMs = 30_000;
 const timeoutMs = 5_000;
 
 /**
@@ -26,10 +26,10 @@ export function observeControl(
   { lineage }: NodeObservers['observeControl'],
 ): Observable<NodeEvent> {
   const { clock, config, scheduler } = resources;
-  const everyMs = Math.min(config.snapshots?.intervalMs ?? longestPauseMs, longestPauseMs);
+  const everyMs = Math.min(config.snapshots?.intervalMs ?? maxReadIntervalMs, maxReadIntervalMs);
   const read = () =>
-    abortable$((signal) => readBoth(resources, lineage, signal)).pipe(
-      catchError((problem) => of(toFault(problem))),
+    abortable$((signal) => readControlAndCluster(resources, lineage, signal)).pipe(
+      catchError((error) => of(toFault(error))),
     );
   return repeatProbe$({ everyMs$: of(everyMs), scheduler }, read).pipe(
     distinctUntilChanged((a, b) => isDeepStrictEqual(a, b)),
@@ -37,19 +37,19 @@ export function observeControl(
   );
 }
 
-async function readBoth(
+async function readControlAndCluster(
   { own, host }: ReadOnlyNodeResources,
   lineage: string,
   signal: AbortSignal,
 ): Promise<ControlReading> {
   const bounds = { signal, timeoutMs };
-  const agreed = await readAgreed(own, lineage, bounds);
-  const { record } = await readOrders(own, bounds);
+  const agreed = await readAgreedSpec(own, lineage, bounds);
+  const { record } = await readClusterRequests(own, bounds);
   const ordered = {
-    memberCount: seatsOf(record),
+    memberCount: desiredSizeOf(record),
     etcdVersion: lastRequestedSettings(record).version ?? '',
   };
-  const objects = await storeOf(host).openControl(signal);
+  const objects = await requireBackupStore(host).openControl(signal);
   const restoredFrom = record.parent?.snapshotId;
   return {
     files: await readControl(objects, { signal }),

@@ -1,23 +1,23 @@
 import { chmod, rm } from 'node:fs/promises';
 import { createServer, type Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
-import { explainDiskTrouble } from '../errors/disk-trouble.ts';
+import { explainDiskError } from '../errors/disk-trouble.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { isToken, tokenPathOf, writeToken } from './control-token.ts';
-import { answerOne } from './line-exchange.ts';
-import { type ErrorAnswer, refusal } from './refusal.ts';
+import { serveJsonRequest } from './line-exchange.ts';
+import { type ErrorResponse, refusal } from './refusal.ts';
 import { type ControlMethods, type Gate, type Service, serveLine } from './requests.ts';
 
 export interface ControlServerOptions extends Pick<Service, 'onAsked'> {
   /** Returns the error for all requests while the methods are not ready, and null afterwards. */
-  readonly notYet?: () => E2dError | null;
+  readonly notReadyError?: () => E2dError | null;
 }
 
 export interface ControlServer {
   close(): Promise<void>;
 }
 
-const mostConnections = 64;
+const maxConnections = 64;
 
 /**
  * Serves the admin API on a Unix socket that only its owner can open. A request is one line of
@@ -31,7 +31,7 @@ const mostConnections = 64;
 export async function serveControl(
   socketPath: string,
   methods: ControlMethods,
-  { onAsked, notYet = () => null }: ControlServerOptions = {},
+  { onAsked, notReadyError = () => null }: ControlServerOptions = {},
 ): Promise<ControlServer> {
   const service: Service = onAsked === undefined ? { methods } : { methods, onAsked };
   const connections = new Set<Socket>();
@@ -40,17 +40,17 @@ export async function serveControl(
   const server = createServer((socket) => {
     connections.add(socket);
     socket.on('close', () => connections.delete(socket));
-    answerOne(socket, (line) => serveLine(line, { kind: 'local' }, { service, gate }));
+    serveJsonRequest(socket, (line) => serveLine(line, { kind: 'local' }, { service, gate }));
   });
-  server.maxConnections = mostConnections;
+  server.maxConnections = maxConnections;
   try {
     const token = await writeToken(tokenPath);
     gate = (request) =>
-      isToken(request.token, token) ? refusalOf(notYet()) : missingTokenError(tokenPath);
+      isToken(request.token, token) ? refusalOf(notReadyError()) : missingTokenError(tokenPath);
     await rm(socketPath, { force: true });
     await listenPrivately(server, socketPath);
   } catch (cause) {
-    const explained = explainDiskTrouble(cause, dirname(socketPath));
+    const explained = explainDiskError(cause, dirname(socketPath));
     if (explained instanceof E2dError) throw explained;
     throw new E2dError(`Cannot create the control socket ${socketPath}: ${textOf(cause)}.`, {
       code: 'E2D_CONTROL_SOCKET',
@@ -75,12 +75,12 @@ async function listenPrivately(server: Server, path: string): Promise<void> {
     server.once('error', reject);
     server.once('listening', resolve);
   });
-  const usual = process.umask(0o077);
+  const previousUmask = process.umask(0o077);
   try {
     // This binds the socket synchronously.
     server.listen(path);
   } finally {
-    process.umask(usual);
+    process.umask(previousUmask);
   }
   await listening;
   // Only this user can connect, and the client reports a failed connection itself.
@@ -88,13 +88,13 @@ async function listenPrivately(server: Server, path: string): Promise<void> {
   await chmod(path, 0o600);
 }
 
-function refusalOf(problem: E2dError | null): ErrorAnswer | null {
+function refusalOf(problem: E2dError | null): ErrorResponse | null {
   if (problem === null) return null;
   const { message, code, remedy } = problem;
   return refusal(message, { code, ...(remedy === undefined ? {} : { remedy }) });
 }
 
-function missingTokenError(tokenPath: string): ErrorAnswer {
+function missingTokenError(tokenPath: string): ErrorResponse {
   return refusal('the control token is missing or wrong', {
     remedy:
       'Use the same e2d version as the node, and run it as root or as the user that runs e2d. ' +

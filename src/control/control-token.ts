@@ -14,10 +14,10 @@ export function tokenPathOf(socketPath: string): string {
  */
 export async function writeToken(path: string): Promise<string> {
   const token = randomBytes(32).toString('base64url');
-  const draft = `${path}.new`;
+  const temporary = `${path}.new`;
   const write = async () => {
-    await rm(draft, { force: true });
-    await writeFile(draft, `${token}\n`, { flag: 'wx', mode: 0o600 });
+    await rm(temporary, { force: true });
+    await writeFile(temporary, `${token}\n`, { flag: 'wx', mode: 0o600 });
   };
   await write().catch(async (problem) => {
     if (!isDiskUnwritable(problem)) throw problem;
@@ -25,7 +25,7 @@ export async function writeToken(path: string): Promise<string> {
     await rm(path, { force: true });
     await write();
   });
-  await rename(draft, path);
+  await rename(temporary, path);
   return token;
 }
 

@@ -20,19 +20,19 @@ export class ConnectionLimiter {
     this.#limits = limits;
   }
 
-  take(socket: Socket, who: string): void {
-    this.#open.set(socket, who);
+  take(socket: Socket, client: string): void {
+    this.#open.set(socket, client);
     socket.once('close', () => this.leave(socket));
     const counts = new Map<string, number>();
     for (const one of this.#open.values()) counts.set(one, (counts.get(one) ?? 0) + 1);
-    const most = Math.max(...counts.values());
-    const isTooMuch = (counts.get(who) ?? 0) > this.#limits.each;
-    if (!isTooMuch && this.#open.size <= this.#limits.connections) return;
-    const [giving] = [...this.#open].find(([, one]) =>
-      isTooMuch ? one === who : counts.get(one) === most,
+    const highestCount = Math.max(...counts.values());
+    const isOverClientLimit = (counts.get(client) ?? 0) > this.#limits.each;
+    if (!isOverClientLimit && this.#open.size <= this.#limits.connections) return;
+    const [evicted] = [...this.#open].find(([, one]) =>
+      isOverClientLimit ? one === client : counts.get(one) === highestCount,
     ) ?? [socket];
-    this.leave(giving);
-    giving.destroy();
+    this.leave(evicted);
+    evicted.destroy();
   }
 
   leave(socket: Socket): void {

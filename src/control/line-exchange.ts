@@ -18,25 +18,25 @@ export const exchangeLimits: ExchangeLimits = {
 };
 
 /** A slow or large response, which has its own timeout. */
-export interface LongAnswer {
+export interface StreamedResponse {
   /** The idle timeout. */
   readonly idleMs: number;
   readonly chunks: AsyncIterable<string | Uint8Array>;
 }
 
 /** Reads one line, writes one line of JSON, and closes. Also closes when a limit is exceeded. */
-export function answerOne(
+export function serveJsonRequest(
   socket: Socket,
   answer: (line: string) => Promise<object>,
   limits: ExchangeLimits = exchangeLimits,
 ): void {
-  exchangeOne(socket, async (line) => `${JSON.stringify(await answer(line))}\n`, limits);
+  serveRequest(socket, async (line) => `${JSON.stringify(await answer(line))}\n`, limits);
 }
 
-/** Like `answerOne`, with any kind of response. Input after the first line is discarded. */
-export function exchangeOne(
+/** Like `serveJsonRequest`, with any kind of response. Input after the first line is discarded. */
+export function serveRequest(
   socket: Socket,
-  answer: (line: string) => Promise<string | LongAnswer>,
+  answer: (line: string) => Promise<string | StreamedResponse>,
   { requestBytes, idleMs, wholeMs }: ExchangeLimits,
 ): void {
   const chunks: Buffer[] = [];
@@ -64,15 +64,15 @@ export function exchangeOne(
   }
 
   async function reply(line: string): Promise<void> {
-    const given = await answer(line);
+    const response = await answer(line);
     if (socket.destroyed) return;
-    if (typeof given === 'string') {
-      socket.end(given);
+    if (typeof response === 'string') {
+      socket.end(response);
       return;
     }
     clearTimeout(end);
-    socket.setTimeout(given.idleMs);
-    await pipeline(Readable.from(given.chunks), socket);
+    socket.setTimeout(response.idleMs);
+    await pipeline(Readable.from(response.chunks), socket);
     // The client has its response, so it should disconnect soon.
     socket.setTimeout(idleMs);
   }

@@ -1,5 +1,5 @@
 /** The response to a request that was refused or failed. */
-export interface ErrorAnswer {
+export interface ErrorResponse {
   readonly error: {
     readonly message: string;
     readonly remedy?: string;
@@ -13,7 +13,7 @@ export interface ErrorAnswer {
 
 export function refusal(
   message: string,
-  more: Omit<ErrorAnswer['error'], 'message'> = {},
-): ErrorAnswer {
-  return { error: { message, ...more } };
+  details: Omit<ErrorResponse['error'], 'message'> = {},
+): ErrorResponse {
+  return { error: { message, ...details } };
 }

@@ -33,11 +33,11 @@ export async function readRemoteFiles(files: RemoteControlFiles): Promise<Secure
 /** Returns a text that changes whenever one of the files is replaced or changed. */
 export async function fingerprintOf(files: RemoteControlFiles): Promise<string> {
   const paths = [files.caCertFile, files.certFile, files.keyFile];
-  const told = paths.map(async (path) => {
+  const stamps = paths.map(async (path) => {
     const found = await stat(path, { bigint: true }).catch(() => null);
     return found === null ? 'missing' : `${found.ino} ${found.size} ${found.mtimeNs}`;
   });
-  return (await Promise.all(told)).join('\n');
+  return (await Promise.all(stamps)).join('\n');
 }
 
 export interface RenewalOptions {
@@ -45,12 +45,12 @@ export interface RenewalOptions {
   /** Options that are added to every new TLS context. */
   readonly context: SecureContextOptions;
   /** Called with a message if the new files are unusable. */
-  readonly onTrouble: (sentence: string) => void;
+  readonly onTrouble: (message: string) => void;
   /** The pause between two checks for changed files. */
   readonly lookEveryMs?: number;
 }
 
-const usualLookEveryMs = 5_000;
+const defaultPollIntervalMs = 5_000;
 
 /**
  * Polls for replaced files, such as after a renewal, and loads them into the server. Returns a
@@ -58,21 +58,21 @@ const usualLookEveryMs = 5_000;
  */
 export async function reloadRenewedCertificates(
   server: Pick<Server, 'setSecureContext'>,
-  { files, context, onTrouble, lookEveryMs = usualLookEveryMs }: RenewalOptions,
+  { files, context, onTrouble, lookEveryMs = defaultPollIntervalMs }: RenewalOptions,
 ): Promise<() => void> {
-  let taken = await fingerprintOf(files);
-  const look = async () => {
+  let loaded = await fingerprintOf(files);
+  const poll = async () => {
     const now = await fingerprintOf(files);
-    if (now === taken) return;
+    if (now === loaded) return;
     // Partly replaced files are retried when they change again.
-    taken = now;
+    loaded = now;
     try {
       server.setSecureContext({ ...(await readRemoteFiles(files)), ...context });
     } catch (problem) {
       onTrouble(`keeps using its previous certificate: ${textOf(problem)}`);
     }
   };
-  const timer = setInterval(() => void look(), lookEveryMs);
+  const timer = setInterval(() => void poll(), lookEveryMs);
   timer.unref();
   return () => clearInterval(timer);
 }

@@ -3,17 +3,17 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { harmless } from '../errors/shown.ts';
+import { sanitize } from '../errors/shown.ts';
 import { ConnectionLimiter, type ConnectionLimits } from './fair-share.ts';
-import { answerOne, type ExchangeLimits, exchangeLimits } from './line-exchange.ts';
-import { type ErrorAnswer, refusal } from './refusal.ts';
+import { type ExchangeLimits, exchangeLimits, serveJsonRequest } from './line-exchange.ts';
+import { type ErrorResponse, refusal } from './refusal.ts';
 import {
   type RemoteControlFiles,
   readRemoteFiles,
   reloadRenewedCertificates,
 } from './remote-files.ts';
 import { type Service, serveLine } from './requests.ts';
-import { nameOf, noRole, type RemoteCaller, roleOf } from './roles.ts';
+import { nameOf, noRoleError, type RemoteCaller, roleOf } from './roles.ts';
 
 export interface RemoteLimits extends ExchangeLimits {
   /** The maximum duration of a connection without an accepted client certificate. */
@@ -47,12 +47,12 @@ export interface RemoteControlOptions {
   readonly files: RemoteControlFiles;
   readonly service: Service;
   /** Called with a message for each client that is rejected before its request. */
-  readonly onTurnedAway: (sentence: string) => void;
+  readonly onRejected: (message: string) => void;
   /**
    * Called with a message about a problem, such as unusable new files. The previous files stay in
    * use.
    */
-  readonly onTrouble: (sentence: string) => void;
+  readonly onTrouble: (message: string) => void;
   /** The pause between two checks for changed files. */
   readonly lookEveryMs?: number;
   readonly limits?: Partial<RemoteLimits>;
@@ -69,7 +69,7 @@ export interface RemoteControl {
  * without a restart. Throws `E2D_TLS_FILE` and `E2D_CONTROL_ADDR`.
  */
 export async function serveRemoteControl(options: RemoteControlOptions): Promise<RemoteControl> {
-  const { files, host, port, service, onTurnedAway } = options;
+  const { files, host, port, service, onRejected } = options;
   const limits = { ...remoteLimits, ...options.limits };
   const server = createServer({
     ...(await readRemoteFiles(files)),
@@ -80,46 +80,50 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
     rejectUnauthorized: false,
     handshakeTimeout: limits.strangerMs,
   });
-  const door = new Door(limits);
-  server.on('connection', (socket: Socket) => door.enter(socket));
+  const tracker = new ConnectionTracker(limits);
+  server.on('connection', (socket: Socket) => tracker.enter(socket));
   server.on('tlsClientError', (problem, socket) => {
-    onTurnedAway(
+    onRejected(
       `TLS handshake with ${socket.remoteAddress ?? 'a client'} failed: ` +
-        `${harmless(textOf(problem).trim())}.`,
+        `${sanitize(textOf(problem).trim())}.`,
     );
     socket.destroy();
   });
   server.on('secureConnection', (socket) => {
-    const admitted = admit(socket);
-    const isKnown = !('error' in admitted);
-    if (isKnown) door.know(socket, admitted.serialNumber);
-    else onTurnedAway(`${socket.remoteAddress ?? 'A client'}: ${admitted.error.message}.`);
+    const caller = authenticate(socket);
+    const isAuthenticated = !('error' in caller);
+    if (isAuthenticated) tracker.know(socket, caller.serialNumber);
+    else onRejected(`${socket.remoteAddress ?? 'A client'}: ${caller.error.message}.`);
     const answer = async (line: string) =>
-      'error' in admitted ? admitted : serveLine(line, admitted, { service, gate: () => null });
-    answerOne(socket, answer, isKnown ? limits : { ...limits, wholeMs: limits.strangerMs });
+      'error' in caller ? caller : serveLine(line, caller, { service, gate: () => null });
+    serveJsonRequest(
+      socket,
+      answer,
+      isAuthenticated ? limits : { ...limits, wholeMs: limits.strangerMs },
+    );
   });
   await listen(server, { host, port });
   server.on('error', (problem) => options.onTrouble(`Admin API error: ${textOf(problem)}.`));
-  const endRenewal = await reloadRenewedCertificates(server, {
+  const stopReloading = await reloadRenewedCertificates(server, {
     ...options,
     context: commonTlsOptions,
-    onTrouble: (sentence) => options.onTrouble(`The admin API ${sentence}`),
+    onTrouble: (message) => options.onTrouble(`The admin API ${message}`),
   });
   const address = server.address();
   return {
     port: typeof address === 'object' && address !== null ? address.port : port,
     async close() {
-      endRenewal();
+      stopReloading();
       const closed = once(server, 'close');
       server.close();
-      door.end();
+      tracker.end();
       await closed;
     },
   };
 }
 
 /** Identifies a client by its certificate, or returns the error for all of its requests. */
-export function admit(socket: TLSSocket): RemoteCaller | ErrorAnswer {
+export function authenticate(socket: TLSSocket): RemoteCaller | ErrorResponse {
   const code = 'E2D_CONTROL_DENIED';
   const certificate = socket.getPeerCertificate();
   if (certificate?.raw === undefined) {
@@ -135,45 +139,45 @@ export function admit(socket: TLSSocket): RemoteCaller | ErrorAnswer {
     return refusal(`the client certificate was rejected (${why})`, { code, remedy });
   }
   const role = roleOf(certificate);
-  if (role === null) return noRole(certificate);
+  if (role === null) return noRoleError(certificate);
   const { serialNumber } = certificate;
   const address = socket.remoteAddress ?? 'an unknown address';
   return { kind: 'remote', name: nameOf(certificate), role, address, serialNumber };
 }
 
 /** Tracks open connections. Each counts as unauthenticated until its certificate is accepted. */
-class Door {
-  readonly #strangers: ConnectionLimiter;
-  readonly #known: ConnectionLimiter;
+class ConnectionTracker {
+  readonly #unauthenticated: ConnectionLimiter;
+  readonly #authenticated: ConnectionLimiter;
   /** The underlying TCP sockets, by remote address and port. */
-  readonly #below = new Map<string, Socket>();
+  readonly #tcpSockets = new Map<string, Socket>();
 
   constructor({ strangers, known }: RemoteLimits) {
-    this.#strangers = new ConnectionLimiter(strangers);
-    this.#known = new ConnectionLimiter(known);
+    this.#unauthenticated = new ConnectionLimiter(strangers);
+    this.#authenticated = new ConnectionLimiter(known);
   }
 
   enter(socket: Socket): void {
-    const from = placeOf(socket);
-    this.#below.set(from, socket);
-    socket.once('close', () => this.#below.delete(from));
-    this.#strangers.take(socket, socket.remoteAddress ?? '');
+    const from = peerAddressOf(socket);
+    this.#tcpSockets.set(from, socket);
+    socket.once('close', () => this.#tcpSockets.delete(from));
+    this.#unauthenticated.take(socket, socket.remoteAddress ?? '');
   }
 
   know(secured: TLSSocket, certificate: string): void {
-    const socket = this.#below.get(placeOf(secured));
+    const socket = this.#tcpSockets.get(peerAddressOf(secured));
     if (socket === undefined) return;
-    this.#strangers.leave(socket);
-    this.#known.take(socket, certificate);
+    this.#unauthenticated.leave(socket);
+    this.#authenticated.take(socket, certificate);
   }
 
   end(): void {
-    this.#strangers.end();
-    this.#known.end();
+    this.#unauthenticated.end();
+    this.#authenticated.end();
   }
 }
 
-function placeOf({ remoteAddress, remotePort }: Socket): string {
+function peerAddressOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }
 

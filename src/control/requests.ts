@@ -1,17 +1,17 @@
 import { z } from 'zod';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { harmless, namePattern, shortened } from '../errors/shown.ts';
-import { copying } from './order-to-send.ts';
-import { type ErrorAnswer, refusal } from './refusal.ts';
-import { type Caller, mayCall, needsOperator } from './roles.ts';
+import { namePattern, sanitize, truncateText } from '../errors/shown.ts';
+import { copyKeysKind } from './order-to-send.ts';
+import { type ErrorResponse, refusal } from './refusal.ts';
+import { authorize, type Caller, needsOperator } from './roles.ts';
 
 /** Names in a request are restricted, because they are written to the log and the response. */
 const name = z.string().regex(namePattern);
 
-/** An operator's restore request, as produced by `orderToSend`. */
-const orderSchema = z
+/** An operator's restore request, as produced by `toWireRequest`. */
+const restoreRequestSchema = z
   .object({
-    kind: z.enum(['approve', 'goBack', 'rebuild', 'callOff', copying]),
+    kind: z.enum(['approve', 'goBack', 'rebuild', 'callOff', copyKeysKind]),
     snapshotId: name.min(1).nullable(),
     lineage: name.min(1).nullable(),
     successor: name.min(1).exactOptional(),
@@ -21,8 +21,8 @@ const orderSchema = z
       .regex(/^\d+\.\d+\.\d+$/)
       .exactOptional(),
   })
-  .refine(({ kind, etcdVersion }) => (kind === copying) === (etcdVersion !== undefined))
-  .transform(({ kind, ...order }) => ({ ...order, kind: kind === copying ? 'goBack' : kind }));
+  .refine(({ kind, etcdVersion }) => (kind === copyKeysKind) === (etcdVersion !== undefined))
+  .transform(({ kind, ...order }) => ({ ...order, kind: kind === copyKeysKind ? 'goBack' : kind }));
 
 const launchStepSchema = z.object({
   flags: z.record(z.string().regex(/^[a-z][a-z0-9-]*$/), z.string()),
@@ -47,7 +47,7 @@ const requestSchema = z.object({
   /** For `members`: return only what is needed to detect a split brain. */
   isBrief: z.boolean().optional(),
   /** For `restore` and `obstacle`: the operator's restore request. */
-  order: orderSchema.optional(),
+  order: restoreRequestSchema.optional(),
   /** For `preflight`: the launches of etcd to check, in order. */
   launches: z
     .object({
@@ -72,7 +72,7 @@ export type ControlMethod = (parameters: ControlParameters, caller: Caller) => u
 export type ControlMethods = Readonly<Record<string, ControlMethod>>;
 
 /** The record of a request that was served or refused. */
-export interface Asked {
+export interface RequestRecord {
   readonly caller: Caller;
   /** Null when the request could not be read. */
   readonly method: string | null;
@@ -86,11 +86,11 @@ export interface Asked {
 export interface Service {
   readonly methods: ControlMethods;
   /** Called after each request. */
-  readonly onAsked?: (asked: Asked) => void;
+  readonly onAsked?: (record: RequestRecord) => void;
 }
 
 /** Returns an error if the caller must not be served, or null to allow the request. */
-export type Gate = (request: { readonly token?: string | undefined }) => ErrorAnswer | null;
+export type Gate = (request: { readonly token?: string | undefined }) => ErrorResponse | null;
 
 /** Serves one line of JSON. Never throws, because errors are returned in the response. */
 export async function serveLine(
@@ -99,12 +99,12 @@ export async function serveLine(
   { service, gate }: { readonly service: Service; readonly gate: Gate },
 ): Promise<object> {
   let request: Request | null = null;
-  let answer: { readonly result: unknown } | ErrorAnswer;
+  let answer: { readonly result: unknown } | ErrorResponse;
   try {
-    request = requestIn(line);
-    answer = gate(request) ?? mayCall(caller, request.method) ?? (await call(request));
+    request = parseRequest(line);
+    answer = gate(request) ?? authorize(caller, request.method) ?? (await call(request));
   } catch (problem) {
-    const why = harmless(shortened(textOf(problem), 500));
+    const why = sanitize(truncateText(textOf(problem), 500));
     const isExpected = problem instanceof E2dError;
     answer = isExpected
       ? refusal(why, problem.remedy === undefined ? {} : { remedy: problem.remedy })
@@ -118,14 +118,14 @@ export async function serveLine(
 
   async function call({ method, token: _, ...parameters }: Request) {
     const { methods } = service;
-    const act = Object.hasOwn(methods, method) ? methods[method] : undefined;
-    if (act === undefined) return refusal(`it knows no method "${method}"`);
-    return { result: await act(parameters, caller) };
+    const handler = Object.hasOwn(methods, method) ? methods[method] : undefined;
+    if (handler === undefined) return refusal(`it knows no method "${method}"`);
+    return { result: await handler(parameters, caller) };
   }
 }
 
 /** Parses a request. Its errors do not quote the request itself, which may hold a token. */
-function requestIn(line: string): Request {
+function parseRequest(line: string): Request {
   const request = requestSchema.safeParse(parsed(line));
   if (request.success) return request.data;
   const [issue] = request.error.issues;

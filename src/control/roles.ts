@@ -1,5 +1,5 @@
 import type { DetailedPeerCertificate, PeerCertificate } from 'node:tls';
-import { type ErrorAnswer, refusal } from './refusal.ts';
+import { type ErrorResponse, refusal } from './refusal.ts';
 
 /** A viewer has read-only access. An operator may do everything. */
 export type AccessRole = 'viewer' | 'operator';
@@ -42,19 +42,19 @@ export function needsOperator(method: string): boolean {
 
 /** Returns the role that a verified certificate grants, or null. */
 export function roleOf({ subject }: Pick<PeerCertificate, 'subject'>): AccessRole | null {
-  const of = several(subject?.O);
-  if (of.includes(organizations.operator)) return 'operator';
-  return of.includes(organizations.viewer) ? 'viewer' : null;
+  const subjectOrganizations = asList(subject?.O);
+  if (subjectOrganizations.includes(organizations.operator)) return 'operator';
+  return subjectOrganizations.includes(organizations.viewer) ? 'viewer' : null;
 }
 
 /** Returns the common name of a certificate for a log: one line of at most 100 characters. */
 export function nameOf({ subject }: Pick<PeerCertificate, 'subject'>): string {
-  const name = several(subject?.CN).join(', ').replaceAll(/\p{C}/gu, '?').slice(0, 100);
+  const name = asList(subject?.CN).join(', ').replaceAll(/\p{C}/gu, '?').slice(0, 100);
   return name === '' ? 'an unnamed client' : name;
 }
 
 /** Returns null if the caller may call the method, or an error that names the required role. */
-export function mayCall(caller: Caller, method: string): ErrorAnswer | null {
+export function authorize(caller: Caller, method: string): ErrorResponse | null {
   if (caller.kind === 'local' || caller.role === 'operator' || !needsOperator(method)) return null;
   return refusal(`"${method}" requires the operator role, but ${caller.name} has the viewer role`, {
     remedy: `Use a client certificate whose organization (O) is ${organizations.operator}.`,
@@ -63,7 +63,7 @@ export function mayCall(caller: Caller, method: string): ErrorAnswer | null {
 }
 
 /** Returns the error for a certificate that the CA signed but that grants no role. */
-export function noRole(certificate: Pick<DetailedPeerCertificate, 'subject'>): ErrorAnswer {
+export function noRoleError(certificate: Pick<DetailedPeerCertificate, 'subject'>): ErrorResponse {
   return refusal(`the certificate of ${nameOf(certificate)} grants no role`, {
     remedy:
       `Use a client certificate whose organization (O) is ${organizations.viewer} (read-only) ` +
@@ -74,7 +74,7 @@ export function noRole(certificate: Pick<DetailedPeerCertificate, 'subject'>): E
 }
 
 /** Returns a subject field as a list. Node returns a list only for repeated fields. */
-function several(value: string | readonly string[] | undefined): readonly string[] {
+function asList(value: string | readonly string[] | undefined): readonly string[] {
   if (value === undefined) return [];
   return typeof value === 'string' ? [value] : value;
 }

@@ -1,67 +1,71 @@
 import type { NodeContext } from '../../machines/context.ts';
 import type { PrefixUse, SpaceOutcome } from '../../machines/defrag/outcomes.ts';
-import { isComfortable, scarceQuotaSpace, writesAreRefused } from '../../machines/defrag/quota.ts';
+import {
+  isQuotaUsageLow,
+  scarceQuotaSpace,
+  writesAreRefused,
+} from '../../machines/defrag/quota.ts';
 import { joinWithAnd } from '../../machines/in-series.ts';
 import { mebibytes } from '../../machines/mebibytes.ts';
 import { ownStatus } from '../../machines/member/status.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
 import { type Advice, advise, takeAction } from '../../machines/remedy.ts';
 import type { QuotaUsageReport } from '../../machines/status-report.ts';
-import { wholeSeconds } from '../backup/reports/snapshot-status.ts';
-import { shortened } from '../errors/shown.ts';
+import { formatWholeSeconds } from '../backup/reports/snapshot-status.ts';
+import { truncateText } from '../errors/shown.ts';
 import { memberReports, namesOf } from '../membership/member-reports.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
-import type { News } from '../runtime/news.ts';
+import type { LogEvent } from '../runtime/news.ts';
 
 /** Keys come from clients, and can be of any length. */
-const longestPrefix = 100;
+const maxPrefixLength = 100;
 
 type Step = Pick<DriverEntry, 'atMs' | 'event' | 'snapshot'>;
 
 /** Logs on every node when etcd starts rejecting writes, and when it accepts them again. */
-export function databaseFullLogEvents(): (step: Step) => readonly News[] {
-  let seen: OwnProbe | null = null;
+export function databaseFullLogEvents(): (step: Step) => readonly LogEvent[] {
+  let lastProbe: OwnProbe | null = null;
   let fullAtMs: number | null = null;
   /**
    * True once this e2d has seen the database not full. Only then does it know when it filled up.
    */
-  let hadRoom = false;
+  let wasSeenNotFull = false;
   /**
    * When a probe first showed no alarm. A second probe must confirm it, because the alarm is
    * briefly cleared whenever freed space is recounted.
    */
-  let roomyAtMs: number | null = null;
+  let clearedAtMs: number | null = null;
   return ({ atMs, snapshot: { context } }) => {
     // S1: the alarms of an unresponsive etcd are unknown.
-    if (context.probe === seen || ownStatus(context) === null) return [];
-    seen = context.probe;
+    if (context.probe === lastProbe || ownStatus(context) === null) return [];
+    lastProbe = context.probe;
     if (writesAreRefused(context)) {
       const isNew = fullAtMs === null;
-      [fullAtMs, roomyAtMs] = [fullAtMs ?? atMs, null];
+      [fullAtMs, clearedAtMs] = [fullAtMs ?? atMs, null];
       const sentence =
         'etcd rejects all writes, because its database has reached the quota. e2d will try to ' +
         'free space by compacting old revisions. Run "e2d status" for the result';
       return isNew ? [{ level: 'error', news: 'database.full', rule: 'S14', sentence }] : [];
     }
     if (fullAtMs === null) {
-      hadRoom = true;
+      wasSeenNotFull = true;
       return [];
     }
-    if (roomyAtMs === null) {
-      roomyAtMs = atMs;
+    if (clearedAtMs === null) {
+      clearedAtMs = atMs;
       return [];
     }
-    const lasted = wholeSeconds(roomyAtMs - fullAtMs);
-    const sentence = hadRoom
+    const lasted = formatWholeSeconds(clearedAtMs - fullAtMs);
+    const sentence = wasSeenNotFull
       ? `etcd accepts writes again. The database was full for ${lasted}`
       : `etcd accepts writes again. The database was already full when e2d started ${lasted} ago`;
-    [fullAtMs, hadRoom] = [null, true];
+    [fullAtMs, wasSeenNotFull] = [null, true];
     return [{ level: 'warn', news: 'database.back', sentence }];
   };
 }
 
 /** Logs the result of freeing space, on the node that did it. A failure is logged only once. */
-export function freeSpaceLogEvents(): (step: Step) => readonly News[] {
+export function freeSpaceLogEvents(): (step: Step) => readonly LogEvent[] {
   let isFull = false;
   return ({ event, snapshot: { context } }) => {
     const { space } = context;
@@ -69,21 +73,21 @@ export function freeSpaceLogEvents(): (step: Step) => readonly News[] {
     const wasFull = isFull;
     isFull = space.kind === 'full' || (isFull && space.kind !== 'made');
     if (space.kind === 'made') {
-      const made = `freed space in the database: ${costInWords(space.keptRevisions)}`;
+      const freed = `freed space in the database: ${describeCompaction(space.keptRevisions)}`;
       const scarce = scarceQuotaSpace(context);
-      const sentence = scarce === null ? made : `${made}. However, ${fullSoon(scarce)}`;
+      const sentence = scarce === null ? freed : `${freed}. However, ${almostFullMessage(scarce)}`;
       const level = scarce === null ? 'warn' : 'error';
       return [{ level, news: 'database.freed', rule: 'S14', sentence }];
     }
     if (space.kind !== 'full' || wasFull) return [];
-    const { sentence, command } = fullOfLiveData(space);
+    const { sentence, command } = liveDataFullReport(space);
     return [
       { level: 'error', news: 'database.full', rule: 'S14', sentence: `${sentence}. ${command}` },
     ];
   };
 }
 
-function costInWords(keptRevisions: number | null): string {
+function describeCompaction(keptRevisions: number | null): string {
   if (keptRevisions === null)
     return 'the members released unused space, and no history was compacted';
   const kept = keptRevisions === 0 ? '' : ` except for the latest ${keptRevisions} revisions`;
@@ -91,7 +95,7 @@ function costInWords(keptRevisions: number | null): string {
 }
 
 /** Reports a database that is full of live data. e2d cannot decide what to delete. */
-export function fullOfLiveData({
+export function liveDataFullReport({
   inUseBytes,
   quotaBytes,
   prefixes = [],
@@ -118,41 +122,41 @@ export function fullOfLiveData({
 export function describeLargestPrefixes(prefixes: readonly PrefixUse[]): string {
   const each = prefixes.map(
     ({ prefix, bytes, keys }) =>
-      `${mebibytes(bytes)} in ${shortened(prefix, longestPrefix)} (${keys === 1 ? '1 key' : `${keys} keys`})`,
+      `${mebibytes(bytes)} in ${truncateText(prefix, maxPrefixLength)} (${keys === 1 ? '1 key' : `${keys} keys`})`,
   );
   return each.length === 0 ? '' : `, including about ${joinWithAnd(each)}`;
 }
 
 /** Returns the problem and its remedy when live data leaves little free space. */
-function fullSoon(room: QuotaUsageReport): string {
+function almostFullMessage(usage: QuotaUsageReport): string {
   return (
-    `live data uses ${mebibytes(room.inUseBytes)} of the ${mebibytes(room.quotaBytes)} quota, ` +
-    `so a few large writes will fill it again. ${remedy(room)}`
+    `live data uses ${mebibytes(usage.inUseBytes)} of the ${mebibytes(usage.quotaBytes)} quota, ` +
+    `so a few large writes will fill it again. ${remedy(usage)}`
   );
 }
 
 /** The share of the quota at which the database counts as almost full, as in etcd's own alerts. */
-const fillingShare = 0.95;
+const almostFullShare = 0.95;
 
 /**
  * Returns a warning if any member's database is almost full, because one full database blocks
  * writes on all. Returns null otherwise, including once it is full, which etcd reports itself.
  */
 export function almostFullWarning(
-  room: QuotaUsageReport | null,
+  usage: QuotaUsageReport | null,
   context: NodeContext,
 ): string | null {
-  if (room === null) return null;
-  const { quotaBytes } = room;
-  const isFilling = (sizeBytes: number) =>
-    sizeBytes >= fillingShare * quotaBytes && sizeBytes < quotaBytes;
+  if (usage === null) return null;
+  const { quotaBytes } = usage;
+  const isAlmostFull = (sizeBytes: number) =>
+    sizeBytes >= almostFullShare * quotaBytes && sizeBytes < quotaBytes;
   const warn = (database: string, use: Omit<QuotaUsageReport, 'quotaBytes'>) =>
     `${database} uses ${mebibytes(use.sizeBytes)} of its ${mebibytes(quotaBytes)} quota. etcd ` +
     `rejects all writes when it is full. ${remedy({ ...use, quotaBytes })}`;
-  if (isFilling(room.sizeBytes)) return warn('the database', room);
+  if (isAlmostFull(usage.sizeBytes)) return warn('the database', usage);
   const [fullest] = memberReports(context, 0)
     .filter(
-      ({ id, dbSizeBytes }) => id !== context.identity.memberId && isFilling(dbSizeBytes ?? 0),
+      ({ id, dbSizeBytes }) => id !== context.identity.memberId && isAlmostFull(dbSizeBytes ?? 0),
     )
     .sort((a, b) => (b.dbSizeBytes ?? 0) - (a.dbSizeBytes ?? 0));
   if (fullest === undefined) return null;
@@ -165,18 +169,18 @@ export function almostFullWarning(
  * Returns a warning if the database is within its quota, but most of that is in use. Every node
  * reports its own database, whichever node last freed space in it.
  */
-export function highUsageWarning(room: QuotaUsageReport | null): string | null {
-  if (room === null || isComfortable(room)) return null;
-  const { inUseBytes, quotaBytes } = room;
+export function highUsageWarning(usage: QuotaUsageReport | null): string | null {
+  if (usage === null || isQuotaUsageLow(usage)) return null;
+  const { inUseBytes, quotaBytes } = usage;
   return (
     `live data uses ${mebibytes(inUseBytes)} of the ${mebibytes(quotaBytes)} database quota. ` +
-    `etcd rejects all writes when it is full. ${remedy(room)}`
+    `etcd rejects all writes when it is full. ${remedy(usage)}`
   );
 }
 
 /** Free pages also count toward the quota until defragmentation releases them. */
 function remedy({ sizeBytes, inUseBytes, quotaBytes }: QuotaUsageReport): string {
-  if (isComfortable({ sizeBytes, inUseBytes, quotaBytes })) {
+  if (isQuotaUsageLow({ sizeBytes, inUseBytes, quotaBytes })) {
     return `Run "e2d defrag" to release ${mebibytes(sizeBytes - inUseBytes)} of unused space`;
   }
   return (

@@ -4,10 +4,10 @@ import type { Clock } from '../clock/clock.ts';
 import { startPolling } from '../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { Log } from '../log/create-log.ts';
-import type { News } from '../runtime/news.ts';
+import type { LogEvent } from '../runtime/news.ts';
 import { almostFullWarning } from './database-news.ts';
 
-const lookEveryMs = { known: 30_000, unknown: 5_000 };
+const pollIntervalMs = { known: 30_000, unknown: 5_000 };
 
 export interface DatabaseUsageWatch {
   /**
@@ -32,17 +32,18 @@ export function watchDatabaseUsage(
   },
 ): DatabaseUsageWatch {
   let room: QuotaUsageReport | null = null;
-  let wasFilling = false;
-  const look = async (signal: AbortSignal) => {
-    const seen = await own.room({ signal }).catch(() => null);
+  let wasAlmostFull = false;
+  const poll = async (signal: AbortSignal) => {
+    const usage = await own.room({ signal }).catch(() => null);
     signal.throwIfAborted();
-    room = seen;
-    const sentence = almostFullWarning(room, driver.snapshot.context);
-    const news: News['news'] = 'database.filling';
-    if (sentence !== null && !wasFilling) log.warn({ news }, `${sentence.replace(/^the/, 'The')}.`);
-    wasFilling = sentence !== null || (wasFilling && room === null);
-    return lookEveryMs[room === null ? 'unknown' : 'known'];
+    room = usage;
+    const warning = almostFullWarning(room, driver.snapshot.context);
+    const news: LogEvent['news'] = 'database.filling';
+    if (warning !== null && !wasAlmostFull)
+      log.warn({ news }, `${warning.replace(/^the/, 'The')}.`);
+    wasAlmostFull = warning !== null || (wasAlmostFull && room === null);
+    return pollIntervalMs[room === null ? 'unknown' : 'known'];
   };
-  const { stop } = startPolling(look, { clock, firstAfterMs: 0 });
+  const { stop } = startPolling(poll, { clock, firstAfterMs: 0 });
   return { room: () => room, stop };
 }

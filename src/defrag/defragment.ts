@@ -5,7 +5,7 @@ import {
   shouldDefragmentAutomatically,
 } from '../../machines/defrag/defragmentation.ts';
 import { checkDefragmentationSpace, type NodeDisk } from '../../machines/defrag/disk-space.ts';
-import type { DefragmentationOutcome, Obstacle } from '../../machines/defrag/outcomes.ts';
+import type { DefragBlocker, DefragmentationOutcome } from '../../machines/defrag/outcomes.ts';
 import type { MemberId } from '../../machines/facts.ts';
 import {
   checkDefragmentation,
@@ -15,22 +15,28 @@ import { type Finding, findingText } from '../../machines/preflight/finding.ts';
 import { startPolling } from '../clock/keep-looking.ts';
 import { pause } from '../clock/pause.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { faultOf } from '../etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../etcd/client/etcd-fault.ts';
 import { type EtcdCluster, probeCluster } from '../etcd/membership/hand-over.ts';
-import { attemptLock, boundsOf, type ClusterDeps } from '../etcd/membership/locked-work.ts';
+import { attemptLock, type ClusterDeps, stepOptionsOf } from '../etcd/membership/locked-work.ts';
 import { type MembershipLock, releaseLock } from '../etcd/membership/membership-lock.ts';
 import { desiredStateReader } from '../etcd/membership/pause.ts';
-import { type Clear, giveBack, observeVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
-import { readLatest, writeLatest } from './latest-defragmentation.ts';
+import {
+  defragmentMember,
+  type MaintenanceView,
+  observeVoters,
+  refuseOnLowDisk,
+  type Voter,
+} from './give-back.ts';
+import { readDefragStats, writeDefragStats } from './latest-defragmentation.ts';
 
 /** How much longer than the longest stall the lock lasts if its holder dies. */
-const spareSeconds = 30;
+const lockMarginSeconds = 30;
 const renewEveryMs = 5_000;
 /** A defragmented member has to catch up on writes before the next one starts. */
 const catchUpMs = 60_000;
-const betweenLooksMs = 100;
+const pollIntervalMs = 100;
 
-export interface DefragmentationOrder {
+export interface DefragmentationRequest {
   readonly memberIds: readonly MemberId[];
   /** A member that is expected to be unavailable for longer than this is not defragmented. */
   readonly maxStallMs: number;
@@ -44,8 +50,8 @@ export async function measureDatabases(
   cluster: EtcdCluster,
   signal: AbortSignal,
 ): Promise<readonly MemberDatabase[]> {
-  const seen = await probeCluster(cluster, signal);
-  return databasesOf(seen, await readLatest(cluster.own, { signal }));
+  const observed = await probeCluster(cluster, signal);
+  return databasesOf(observed, await readDefragStats(cluster.own, { signal }));
 }
 
 /** Returns the databases that are due for automatic defragmentation, each with its blocker. */
@@ -54,10 +60,10 @@ export async function findFragmentedDatabases(
   disks: readonly NodeDisk[],
   signal: AbortSignal,
 ): Promise<readonly MemberDatabase[]> {
-  const seen = await probeCluster(cluster, signal);
-  const databases = databasesOf(seen, await readLatest(cluster.own, { signal }));
+  const observed = await probeCluster(cluster, signal);
+  const databases = databasesOf(observed, await readDefragStats(cluster.own, { signal }));
   return databases.filter(shouldDefragmentAutomatically).map((database) => {
-    const member = seen.members.find(({ id }) => id === database.memberId);
+    const member = observed.members.find(({ id }) => id === database.memberId);
     // Nothing is urgent here, so unknown disk space is also a reason to wait (S1).
     const [finding] = member ? checkDefragmentationSpace(member, database.inUseBytes, disks) : [];
     return finding === undefined ? database : { ...database, blocker: findingText(finding) };
@@ -69,7 +75,7 @@ export async function preflightDefragmentation(
   databases: readonly MemberDatabase[],
   deps: ClusterDeps,
 ): Promise<readonly Finding[]> {
-  const bounds = boundsOf(deps);
+  const bounds = stepOptionsOf(deps);
   const { endpoint: own, endpoints, requiredSize } = deps;
   const { clusterId, members, statuses } = await probeCluster({ own, endpoints }, bounds.signal);
   const paused = await desiredStateReader(own, () => deps.clock.nowMs())(bounds);
@@ -96,19 +102,19 @@ export async function preflightDefragmentation(
  */
 export async function defragment(
   deps: ClusterDeps,
-  order: DefragmentationOrder,
+  order: DefragmentationRequest,
 ): Promise<DefragmentationOutcome> {
   const members: Defragmented[] = [];
-  let left = order.memberIds;
-  while (left.length > 0) {
-    const step = await defragmentNext(left, order, deps).catch(
-      (problem): Obstacle => ({ kind: 'failed', fault: faultOf(problem) }),
+  let remaining = order.memberIds;
+  while (remaining.length > 0) {
+    const step = await defragmentNext(remaining, order, deps).catch(
+      (problem): DefragBlocker => ({ kind: 'failed', fault: plainErrorOf(problem) }),
     );
     if (step === null) break;
     if ('kind' in step) return { members, obstacle: step };
     members.push(step);
     order.onDone?.(step);
-    left = left.filter((id) => id !== step.memberId);
+    remaining = remaining.filter((id) => id !== step.memberId);
   }
   return { members };
 }
@@ -117,24 +123,24 @@ type Step = Defragmented | NonNullable<DefragmentationOutcome['obstacle']>;
 
 /** Resolves to null if none of the remaining IDs is still a member. */
 async function defragmentNext(
-  left: readonly MemberId[],
-  order: DefragmentationOrder,
+  remaining: readonly MemberId[],
+  order: DefragmentationRequest,
   deps: ClusterDeps,
 ): Promise<Step | null> {
-  const bounds = boundsOf(deps);
-  const ttlSeconds = Math.ceil(order.maxStallMs / 1_000) + spareSeconds;
+  const bounds = stepOptionsOf(deps);
+  const ttlSeconds = Math.ceil(order.maxStallMs / 1_000) + lockMarginSeconds;
   const attempt = await attemptLock('defragment', deps, { ...bounds, ttlSeconds });
   if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
   const { lock } = attempt;
   const work: Work = { order, deps, lock, isUnderWay: false };
   try {
-    const seen = await observeVoters({ deps, lock, bounds }, refuseDefragmentationNow);
-    if (seen.kind === 'refused') return seen;
-    const voter = seen.voters.find(({ id }) => left.includes(id));
-    return voter === undefined ? null : await defragmentVoter(voter, seen, work);
+    const observed = await observeVoters({ deps, lock, bounds }, refuseDefragmentationNow);
+    if (observed.kind === 'refused') return observed;
+    const voter = observed.voters.find(({ id }) => remaining.includes(id));
+    return voter === undefined ? null : await defragmentVoter(voter, observed, work);
   } catch (problem) {
     if (!work.isUnderWay) throw problem;
-    return { kind: 'failed', fault: faultOf(problem), wasUnderWay: true };
+    return { kind: 'failed', fault: plainErrorOf(problem), wasUnderWay: true };
   } finally {
     // If the member may still be defragmenting, keep the lock until its lease expires.
     if (!work.isUnderWay) await releaseLock(deps.endpoint, lock).catch(() => undefined);
@@ -142,21 +148,21 @@ async function defragmentNext(
 }
 
 interface Work {
-  readonly order: DefragmentationOrder;
+  readonly order: DefragmentationRequest;
   readonly deps: ClusterDeps;
   readonly lock: MembershipLock;
   isUnderWay: boolean;
 }
 
-async function defragmentVoter(voter: Voter, seen: Clear, work: Work): Promise<Step> {
+async function defragmentVoter(voter: Voter, observed: MaintenanceView, work: Work): Promise<Step> {
   const { order, deps, lock } = work;
-  const bounds = boundsOf(deps);
-  const latest = await readLatest(deps.endpoint, bounds);
-  const database = databasesOf(seen, latest).find(({ memberId }) => memberId === voter.id);
+  const bounds = stepOptionsOf(deps);
+  const latest = await readDefragStats(deps.endpoint, bounds);
+  const database = databasesOf(observed, latest).find(({ memberId }) => memberId === voter.id);
   if (database === undefined)
     return refused(`member ${voter.id} does not report its database size`);
   if (database.expectedMs > order.maxStallMs) return { kind: 'tooLong', database };
-  const lowDisk = await refuseOnLowDisk(voter, seen, deps);
+  const lowDisk = await refuseOnLowDisk(voter, observed, deps);
   if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };
   if ((await voter.endpoint.transfers(bounds)) > 0) {
     return refused(
@@ -168,20 +174,20 @@ async function defragmentVoter(voter: Voter, seen: Clear, work: Work): Promise<S
     work.isUnderWay = true;
     order.onBegin?.(database);
   };
-  const others = seen.voters.filter(({ id }) => id !== voter.id);
-  const stallMs = await whileRenewed(lock, others[0] ?? voter, deps, () =>
-    giveBack(voter, seen, { ...deps, onBegin }),
+  const others = observed.voters.filter(({ id }) => id !== voter.id);
+  const stallMs = await withLockRenewal(lock, others[0] ?? voter, deps, () =>
+    defragmentMember(voter, observed, { ...deps, onBegin }),
   );
   work.isUnderWay = false;
-  const status = await caughtUp(voter.endpoint, deps);
+  const status = await waitForCatchUp(voter.endpoint, deps);
   if (status === null)
     return refused(`${database.name} was defragmented, but has not caught up yet`);
   const done = { ...database, laterBytes: status.dbSizeBytes, stallMs };
-  await writeLatest(deps.endpoint, done, bounds);
+  await writeDefragStats(deps.endpoint, done, bounds);
   return done;
 }
 
-function refused(sentence: string): Obstacle {
+function refused(sentence: string): DefragBlocker {
   return { kind: 'refused', refusal: { rule: 'S14', sentence } };
 }
 
@@ -189,14 +195,15 @@ function refused(sentence: string): Obstacle {
  * Runs `work` while renewing the lock through another member. If renewal fails, the lock still
  * outlasts the expected stall.
  */
-async function whileRenewed<T>(
+async function withLockRenewal<T>(
   { leaseId }: MembershipLock,
   { endpoint }: Voter,
   deps: ClusterDeps,
   work: () => Promise<T>,
 ): Promise<T> {
   const renew = async () => {
-    if (leaseId !== null) await endpoint.renewLease(leaseId, boundsOf(deps)).catch(() => undefined);
+    if (leaseId !== null)
+      await endpoint.renewLease(leaseId, stepOptionsOf(deps)).catch(() => undefined);
     return renewEveryMs;
   };
   const renewals = startPolling(renew, { clock: deps.clock, firstAfterMs: renewEveryMs });
@@ -207,14 +214,14 @@ async function whileRenewed<T>(
  * Resolves to a member's status once it has applied everything committed so far, or to null on
  * timeout.
  */
-async function caughtUp(endpoint: EtcdEndpoint, deps: ClusterDeps) {
-  const bounds = boundsOf(deps);
+async function waitForCatchUp(endpoint: EtcdEndpoint, deps: ClusterDeps) {
+  const bounds = stepOptionsOf(deps);
   const untilMs = deps.clock.nowMs() + catchUpMs;
   const { raftIndex } = await deps.endpoint.status(bounds);
   for (;;) {
     const status = await endpoint.status(bounds);
     if (status.raftAppliedIndex >= raftIndex) return status;
     if (deps.clock.nowMs() >= untilMs) return null;
-    await pause(betweenLooksMs, deps.clock, bounds.signal);
+    await pause(pollIntervalMs, deps.clock, bounds.signal);
   }
 }

@@ -28,11 +28,11 @@ export function lowDiskWarnings(context: NodeContext, freeBytes: number | null):
   return [lowDisk('this node', diskSpaceReport(context, freeBytes)), ...others].flat();
 }
 
-function lowDisk(where: string, disk: DiskSpaceReport | null): readonly string[] {
+function lowDisk(nodeName: string, disk: DiskSpaceReport | null): readonly string[] {
   if (disk === null || disk.freeBytes >= disk.neededBytes) return [];
   const [free, needed] = [disk.freeBytes, disk.neededBytes].map((bytes) => mebibytes(bytes, 0));
   return [
-    `low disk space on ${where}: ${free} is free, and etcd needs ${needed} for its WAL and for defragmentation. etcd exits when the disk is full. Enlarge the disk, or delete files such as member.* in the data directory`,
+    `low disk space on ${nodeName}: ${free} is free, and etcd needs ${needed} for its WAL and for defragmentation. etcd exits when the disk is full. Enlarge the disk, or delete files such as member.* in the data directory`,
   ];
 }
 

@@ -1,5 +1,5 @@
-import type { Obstacle, SpaceOutcome } from '../../machines/defrag/outcomes.ts';
-import { isComfortable } from '../../machines/defrag/quota.ts';
+import type { DefragBlocker, SpaceOutcome } from '../../machines/defrag/outcomes.ts';
+import { isQuotaUsageLow } from '../../machines/defrag/quota.ts';
 import type { MemberId } from '../../machines/facts.ts';
 import { refuseDefragmentation } from '../../machines/membership/refuse-hazard.ts';
 import { refuseRestart } from '../../machines/membership/refuse-restart.ts';
@@ -7,10 +7,16 @@ import type { Refusal } from '../../machines/rules.ts';
 import type { QuotaUsageReport } from '../../machines/status-report.ts';
 import { pause } from '../clock/pause.ts';
 import type { Alarm, EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { faultOf } from '../etcd/client/etcd-fault.ts';
-import { attemptLock, boundsOf, type ClusterDeps } from '../etcd/membership/locked-work.ts';
+import { plainErrorOf } from '../etcd/client/etcd-fault.ts';
+import { attemptLock, type ClusterDeps, stepOptionsOf } from '../etcd/membership/locked-work.ts';
 import { releaseLock } from '../etcd/membership/membership-lock.ts';
-import { type Clear, giveBack, observeVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
+import {
+  defragmentMember,
+  type MaintenanceView,
+  observeVoters,
+  refuseOnLowDisk,
+  type Voter,
+} from './give-back.ts';
 import { largestPrefixes } from './largest-prefixes.ts';
 
 /** The maximum usable fraction of the quota. Above it, the alarm would soon return. */
@@ -26,8 +32,8 @@ const keptRevisions = [1_000, 0] as const;
  * The number of checks after a compaction. Each member compacts independently, at about the same
  * time.
  */
-const compactionLooks = 6;
-const betweenLooksMs = 500;
+const compactionChecks = 6;
+const pollIntervalMs = 500;
 
 /**
  * Makes a full database accept writes again, without needing a write itself. It compacts as little
@@ -43,7 +49,7 @@ export async function freeSpace(
   try {
     return await attempt(deps, absentIds);
   } catch (problem) {
-    return { kind: 'failed', fault: faultOf(problem) };
+    return { kind: 'failed', fault: plainErrorOf(problem) };
   }
 }
 
@@ -51,32 +57,32 @@ async function attempt(deps: ClusterDeps, absentIds: readonly MemberId[]): Promi
   const first = await observeForFreeSpace(deps, absentIds);
   if (first.kind !== 'clear') return first;
   const kept = await compactUntilSpaceIsFree(deps, first);
-  if (kept === 'too-much-alive') return full(first.voters, deps);
+  if (kept === 'too-much-alive') return fullOutcome(first.voters, deps);
   let lowDisk: Refusal | null = null;
   for (const { id } of first.voters) {
     const now = await observeForFreeSpace(deps, absentIds);
     if (now.kind !== 'clear') return now;
     const voter = now.voters.find((one) => one.id === id);
-    if (voter === undefined || hasQuotaHeadroom(await voter.endpoint.room(boundsOf(deps))))
+    if (voter === undefined || hasQuotaHeadroom(await voter.endpoint.room(stepOptionsOf(deps))))
       continue;
     const refusal = await refuseOnLowDisk(voter, now, deps);
-    if (refusal === null) await giveBack(voter, now, deps);
+    if (refusal === null) await defragmentMember(voter, now, deps);
     lowDisk ??= refusal;
   }
   if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };
   // Otherwise the first write would raise the alarm again.
-  const rooms = await roomsOf(first.voters, deps);
-  if (!rooms.every(hasQuotaHeadroom)) return full(first.voters, deps);
-  for (const alarm of await raised(deps.endpoint))
-    await deps.endpoint.disarm(alarm, boundsOf(deps));
-  return { kind: 'made', keptRevisions: kept, room: await fullest(first.voters, deps) };
+  const usages = await readUsages(first.voters, deps);
+  if (!usages.every(hasQuotaHeadroom)) return fullOutcome(first.voters, deps);
+  for (const alarm of await noSpaceAlarms(deps.endpoint))
+    await deps.endpoint.disarm(alarm, stepOptionsOf(deps));
+  return { kind: 'made', keptRevisions: kept, room: await highestUsage(first.voters, deps) };
 }
 
 /**
  * Live data fills the database. Finds where it is, so that an operator can choose what to delete.
  */
-async function full(voters: readonly Voter[], deps: ClusterDeps): Promise<SpaceOutcome> {
-  const { inUseBytes, quotaBytes } = await fullest(voters, deps);
+async function fullOutcome(voters: readonly Voter[], deps: ClusterDeps): Promise<SpaceOutcome> {
+  const { inUseBytes, quotaBytes } = await highestUsage(voters, deps);
   const prefixes = await largestPrefixes(deps.endpoint, deps).catch(() => []);
   return { kind: 'full', inUseBytes, quotaBytes, prefixes };
 }
@@ -88,12 +94,12 @@ async function full(voters: readonly Voter[], deps: ClusterDeps): Promise<SpaceO
 async function observeForFreeSpace(
   deps: ClusterDeps,
   absentIds: readonly MemberId[],
-): Promise<Clear | Obstacle> {
-  const bounds = boundsOf(deps);
+): Promise<MaintenanceView | DefragBlocker> {
+  const bounds = stepOptionsOf(deps);
   const attempt = await attemptLock('free space', deps, bounds);
   if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
   const { lock } = attempt;
-  const seen = await observeVoters({ deps, lock, bounds }, ({ pause: _, ...evidence }) => {
+  const observed = await observeVoters({ deps, lock, bounds }, ({ pause: _, ...evidence }) => {
     // Ignore a pause, because an operator who works on a paused cluster needs writes too.
     const { statuses } = evidence;
     const members = evidence.members.filter(
@@ -102,7 +108,7 @@ async function observeForFreeSpace(
     return refuseRestart({ ...evidence, members }) ?? refuseDefragmentation({ members, statuses });
   });
   await releaseLock(deps.endpoint, lock);
-  return seen;
+  return observed;
 }
 
 /**
@@ -111,19 +117,19 @@ async function observeForFreeSpace(
  */
 async function compactUntilSpaceIsFree(
   deps: ClusterDeps,
-  { voters, revision }: Clear,
+  { voters, revision }: MaintenanceView,
 ): Promise<number | null | 'too-much-alive'> {
-  if (isComfortable(await fullest(voters, deps))) return null;
+  if (isQuotaUsageLow(await highestUsage(voters, deps))) return null;
   for (const kept of keptRevisions) {
     if (revision <= kept) continue;
     await deps.endpoint.compact(revision - kept, { signal: deps.signal });
-    for (let look = 1; look <= compactionLooks; look += 1) {
-      await pause(betweenLooksMs, deps.clock, boundsOf(deps).signal);
+    for (let check = 1; check <= compactionChecks; check += 1) {
+      await pause(pollIntervalMs, deps.clock, stepOptionsOf(deps).signal);
       await forceSpaceRecount(deps);
-      if (isComfortable(await fullest(voters, deps))) return kept;
+      if (isQuotaUsageLow(await highestUsage(voters, deps))) return kept;
     }
   }
-  const { inUseBytes, quotaBytes } = await fullest(voters, deps);
+  const { inUseBytes, quotaBytes } = await highestUsage(voters, deps);
   return inUseBytes <= maxQuotaShare * quotaBytes ? 0 : 'too-much-alive';
 }
 
@@ -133,30 +139,33 @@ async function compactUntilSpaceIsFree(
  * in between would also raise it.
  */
 async function forceSpaceRecount(deps: ClusterDeps): Promise<void> {
-  for (const alarm of await raised(deps.endpoint)) {
-    await deps.endpoint.disarm(alarm, boundsOf(deps));
-    await deps.endpoint.raise(alarm, boundsOf(deps));
+  for (const alarm of await noSpaceAlarms(deps.endpoint)) {
+    await deps.endpoint.disarm(alarm, stepOptionsOf(deps));
+    await deps.endpoint.raise(alarm, stepOptionsOf(deps));
   }
 }
 
 /** Returns the usage of the member that uses the largest fraction of its quota. */
-async function fullest(voters: readonly Voter[], deps: ClusterDeps): Promise<QuotaUsageReport> {
-  const rooms = await roomsOf(voters, deps);
+async function highestUsage(
+  voters: readonly Voter[],
+  deps: ClusterDeps,
+): Promise<QuotaUsageReport> {
+  const usages = await readUsages(voters, deps);
   const shareOf = ({ inUseBytes, quotaBytes }: QuotaUsageReport) => inUseBytes / quotaBytes;
-  return rooms.reduce((a, b) => (shareOf(b) > shareOf(a) ? b : a));
+  return usages.reduce((a, b) => (shareOf(b) > shareOf(a) ? b : a));
 }
 
-function roomsOf(
+function readUsages(
   voters: readonly Voter[],
   deps: ClusterDeps,
 ): Promise<readonly QuotaUsageReport[]> {
-  return Promise.all(voters.map(({ endpoint }) => endpoint.room(boundsOf(deps))));
+  return Promise.all(voters.map(({ endpoint }) => endpoint.room(stepOptionsOf(deps))));
 }
 
 function hasQuotaHeadroom({ sizeBytes, quotaBytes }: QuotaUsageReport): boolean {
   return sizeBytes <= maxQuotaShare * quotaBytes;
 }
 
-async function raised(endpoint: EtcdEndpoint): Promise<readonly Alarm[]> {
+async function noSpaceAlarms(endpoint: EtcdEndpoint): Promise<readonly Alarm[]> {
   return (await endpoint.status()).alarms.filter(({ kind }) => kind === 'nospace');
 }

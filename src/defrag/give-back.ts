@@ -1,5 +1,5 @@
 import { refuseWithoutDiskSpace } from '../../machines/defrag/disk-space.ts';
-import type { Obstacle } from '../../machines/defrag/outcomes.ts';
+import type { DefragBlocker } from '../../machines/defrag/outcomes.ts';
 import type { MemberId, MembersObservation } from '../../machines/facts.ts';
 import type { ClusterEvidence } from '../../machines/membership/evidence.ts';
 import { chooseNextLeader } from '../../machines/membership/switchover.ts';
@@ -7,7 +7,11 @@ import { leaderStatus, votersOf } from '../../machines/quorum.ts';
 import type { Refusal } from '../../machines/rules.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { observe } from '../etcd/membership/change-membership.ts';
-import { boundsOf, type ClusterDeps, type LockedWork } from '../etcd/membership/locked-work.ts';
+import {
+  type ClusterDeps,
+  type LockedWork,
+  stepOptionsOf,
+} from '../etcd/membership/locked-work.ts';
 
 /** A voter, and the endpoint at which it was found. */
 export interface Voter {
@@ -16,7 +20,7 @@ export interface Voter {
 }
 
 /** The cluster's state when nothing blocks maintenance on one of its voters. */
-export interface Clear extends Pick<MembersObservation, 'members' | 'statuses'> {
+export interface MaintenanceView extends Pick<MembersObservation, 'members' | 'statuses'> {
   readonly kind: 'clear';
   /** Followers first. */
   readonly voters: readonly Voter[];
@@ -32,7 +36,7 @@ export interface Clear extends Pick<MembersObservation, 'members' | 'statuses'> 
 export async function observeVoters(
   { deps, lock, bounds }: LockedWork<ClusterDeps>,
   refuse: (evidence: ClusterEvidence) => Refusal | null,
-): Promise<Clear | Extract<Obstacle, { readonly kind: 'refused' }>> {
+): Promise<MaintenanceView | Extract<DefragBlocker, { readonly kind: 'refused' }>> {
   const { evidence, found, leader } = await observe({ deps, lock, bounds }, { asksRaft: false });
   const refusal = refuse(evidence);
   if (refusal !== null) return { kind: 'refused', refusal };
@@ -63,7 +67,7 @@ export async function observeVoters(
 /** S27: refuses a member whose disk cannot hold a copy of its live data. */
 export async function refuseOnLowDisk(
   { id }: Voter,
-  { members, statuses }: Clear,
+  { members, statuses }: MaintenanceView,
   { disks }: ClusterDeps,
 ): Promise<Refusal | null> {
   const member = members.find((one) => one.id === id);
@@ -77,19 +81,19 @@ export async function refuseOnLowDisk(
  * Defragments a member, and returns how long it was unavailable. A leader transfers leadership
  * first, because it would otherwise block all writes.
  */
-export async function giveBack(
+export async function defragmentMember(
   { endpoint }: Voter,
-  { leader, heir, isLocked }: Pick<Clear, 'leader' | 'heir' | 'isLocked'>,
+  { leader, heir, isLocked }: Pick<MaintenanceView, 'leader' | 'heir' | 'isLocked'>,
   { onBegin = () => undefined, ...deps }: ClusterDeps & { readonly onBegin?: () => void },
 ): Promise<number> {
   if (endpoint === leader && heir !== undefined) {
-    await leader.moveLeader(heir.id, boundsOf(deps)).catch((problem) => {
+    await leader.moveLeader(heir.id, stepOptionsOf(deps)).catch((problem) => {
       // While the database is full there are no writes to block.
       if (isLocked) throw problem;
     });
   }
   onBegin();
-  const beganMs = deps.clock.nowMs();
+  const startedAtMs = deps.clock.nowMs();
   await endpoint.defragment({ signal: deps.signal });
-  return deps.clock.nowMs() - beganMs;
+  return deps.clock.nowMs() - startedAtMs;
 }

@@ -6,27 +6,27 @@ import { volatilePrefix } from '../etcd/membership/keys.ts';
 import { PrefixSums } from './prefix-sums.ts';
 
 /** After this time, the scan returns what it has seen so far. */
-const longestWalkMs = 30_000;
+const maxScanMs = 30_000;
 const pageTimeoutMs = 5_000;
 const mostKeys = 16;
 /**
  * After this many keys under one prefix, the rest are only counted and assumed to be of similar
  * size.
  */
-const readOfPrefix = 1_000;
+const sampleKeysPerPrefix = 1_000;
 
-type Store = Pick<EtcdEndpoint, 'keySizes' | 'countKeys'>;
+type KeyReader = Pick<EtcdEndpoint, 'keySizes' | 'countKeys'>;
 
 /**
  * Finds the key prefixes that hold most of the live data. It pages through one member's keys and
  * keeps only sums. e2d's own keys are excluded.
  */
 export async function largestPrefixes(
-  store: Store,
+  store: KeyReader,
   { clock, signal }: { readonly clock: Timers; readonly signal?: AbortSignal | undefined },
 ): Promise<readonly PrefixUse[]> {
   const sums = new PrefixSums();
-  const untilMs = clock.nowMs() + longestWalkMs;
+  const untilMs = clock.nowMs() + maxScanMs;
   const bounds = { signal, timeoutMs: pageTimeoutMs };
   const pages = keyPages({
     read: (from, limit) => store.keySizes({ from, limit }, bounds),
@@ -48,18 +48,18 @@ function textOf(key: Uint8Array): string {
   return Buffer.from(key).toString();
 }
 
-interface Walk {
-  readonly store: Store;
+interface Scan {
+  readonly store: KeyReader;
   readonly sums: PrefixSums;
   readonly bounds: CallOptions;
 }
 
 /** Returns the key to continue from, skipping the rest of a prefix that has been sampled enough. */
-async function skipSampledPrefix(from: Buffer, { store, sums, bounds }: Walk): Promise<Buffer> {
+async function skipSampledPrefix(from: Buffer, { store, sums, bounds }: Scan): Promise<Buffer> {
   const { prefix = '', bytes = 0, keys = 0 } = sums.latest ?? {};
   // A key that is not valid UTF-8 does not really have its decoded prefix.
-  const isBelow = from.subarray(0, Buffer.byteLength(prefix)).equals(Buffer.from(prefix));
-  if (keys < readOfPrefix || !isBelow) return from;
+  const isUnderPrefix = from.subarray(0, Buffer.byteLength(prefix)).equals(Buffer.from(prefix));
+  if (keys < sampleKeysPerPrefix || !isUnderPrefix) return from;
   // `0` is the character after `/`.
   const end = Buffer.from(`${prefix.slice(0, -1)}0`);
   const others = await store.countKeys({ from, end }, bounds);

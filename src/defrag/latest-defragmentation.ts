@@ -7,12 +7,12 @@ import type { MemberId } from '../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { defragmentationPrefix } from '../etcd/membership/keys.ts';
 
-const paceKeyOf = (id: MemberId) => `${defragmentationPrefix}pace/${id}`;
+const speedKeyOf = (id: MemberId) => `${defragmentationPrefix}pace/${id}`;
 const sizeKeyOf = (id: MemberId) => `${defragmentationPrefix}size/${id}`;
-const rememberedSeconds = 86_400;
+const ttlSeconds = 86_400;
 
 /** Reads the statistics of each member's latest defragmentation. */
-export async function readLatest(
+export async function readDefragStats(
   etcd: EtcdEndpoint,
   bounds: CallOptions,
 ): Promise<(id: MemberId) => LatestDefragmentation> {
@@ -24,7 +24,7 @@ export async function readLatest(
     return value > 0 ? value : null;
   };
   return (id) => ({
-    bytesPerSecond: positive(paceKeyOf(id)),
+    bytesPerSecond: positive(speedKeyOf(id)),
     formerSizeBytes: positive(sizeKeyOf(id)),
   });
 }
@@ -32,18 +32,18 @@ export async function readLatest(
 /**
  * Best effort. The values affect only the next estimate, and how soon the member is tried again.
  */
-export async function writeLatest(
+export async function writeDefragStats(
   etcd: EtcdEndpoint,
   done: Defragmented,
   bounds: CallOptions,
 ): Promise<void> {
-  const pace = measuredDefragSpeed(done);
+  const speed = measuredDefragSpeed(done);
   const { memberId, sizeBytes } = done;
   try {
-    const leaseId = await etcd.grantLease(rememberedSeconds, bounds);
+    const leaseId = await etcd.grantLease(ttlSeconds, bounds);
     const size = { key: sizeKeyOf(memberId), value: String(sizeBytes), leaseId };
-    const paces = pace === null ? [] : [{ key: paceKeyOf(memberId), value: String(pace) }];
-    const success = [size, ...paces].map((put) => ({ kind: 'put', ...put }) as const);
+    const speeds = speed === null ? [] : [{ key: speedKeyOf(memberId), value: String(speed) }];
+    const success = [size, ...speeds].map((put) => ({ kind: 'put', ...put }) as const);
     await etcd.transact({ conditions: [], success }, bounds);
   } catch {
     // The defragmentation itself has succeeded.

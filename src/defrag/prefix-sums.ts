@@ -1,9 +1,9 @@
 import type { PrefixUse } from '../../machines/defrag/outcomes.ts';
 
 /** The maximum prefix depth. `/registry/events/default/` has depth 3. */
-const deepest = 4;
+const maxDepth = 4;
 /** How many of the largest prefixes are kept for each depth. */
-const keptOfDepth = 8;
+const keptPerDepth = 8;
 /** A prefix is narrowed to a longer one that holds at least this fraction of its data. */
 const dominantShare = 0.8;
 /** Prefixes with a smaller fraction of all data are not reported. */
@@ -17,7 +17,7 @@ const maxReportedPrefixes = 3;
 export class PrefixSums {
   /** The prefixes of the latest key, the shortest first. */
   #open: readonly PrefixUse[] = [];
-  readonly #largest: readonly PrefixUse[][] = Array.from({ length: deepest }, () => []);
+  readonly #largest: readonly PrefixUse[][] = Array.from({ length: maxDepth }, () => []);
   #bytes = 0;
 
   /** The longest prefix of the latest key, with its sum so far. */
@@ -53,14 +53,14 @@ export class PrefixSums {
     const largest = this.#largest[depth];
     largest?.push(sum);
     largest?.sort((a, b) => b.bytes - a.bytes);
-    largest?.splice(keptOfDepth);
+    largest?.splice(keptPerDepth);
   }
 
   /** Returns the longest prefix under this one that still holds most of its data. */
   #narrowed(sum: PrefixUse): PrefixUse {
-    const isMostOfIt = ({ prefix, bytes }: PrefixUse) =>
+    const isDominant = ({ prefix, bytes }: PrefixUse) =>
       prefix.startsWith(sum.prefix) && bytes >= dominantShare * sum.bytes;
-    return this.#largest.flat().findLast(isMostOfIt) ?? sum;
+    return this.#largest.flat().findLast(isDominant) ?? sum;
   }
 }
 
@@ -68,7 +68,7 @@ export class PrefixSums {
 function prefixesOf(key: string): readonly string[] {
   const prefixes: string[] = [];
   let slash = key.indexOf('/', 1);
-  while (slash > 0 && prefixes.length < deepest) {
+  while (slash > 0 && prefixes.length < maxDepth) {
     prefixes.push(key.slice(0, slash + 1));
     slash = key.indexOf('/', slash + 1);
   }

@@ -6,58 +6,61 @@ import { joinWithAnd } from '../../machines/in-series.ts';
 import { mebibytes } from '../../machines/mebibytes.ts';
 import { formatDuration } from '../config/durations.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
-import type { News } from '../runtime/news.ts';
+import type { LogEvent } from '../runtime/news.ts';
 import { skippedDefragmentations } from './disk-space.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot' | 'effects'>;
 
 /** Logs the start and end of each defragmentation, on the node that runs it. */
-export function defragmentationLogEvents(): (step: Step) => readonly News[] {
-  let told: string | null = null;
+export function defragmentationLogEvents(): (step: Step) => readonly LogEvent[] {
+  let lastWarning: string | null = null;
   return ({ event, snapshot: { context }, effects }) => {
     const { defragmentation } = context;
     if (defragmentation === undefined) return [];
     if (effects.some(({ kind, id }) => kind === 'start' && id === 'defragment')) {
-      return [{ level: 'info', news: 'database.fragmented', sentence: begun(defragmentation) }];
+      return [
+        { level: 'info', news: 'database.fragmented', sentence: startMessage(defragmentation) },
+      ];
     }
     if (event.type === 'xstate.done.actor.defragment' && defragmentation.outcome) {
-      return [ended(defragmentation.outcome)];
+      return [finishedEvent(defragmentation.outcome)];
     }
     const warning = fragmentedWarning(context) ?? skippedDefragmentations(context)[0] ?? null;
-    const isNew = warning !== null && told === null;
-    told = warning;
+    const isNew = warning !== null && lastWarning === null;
+    lastWarning = warning;
     return isNew ? [{ level: 'warn', news: 'database.fragmented', sentence: warning }] : [];
   };
 }
 
-function begun({ databases }: DefragmentationFacts): string {
+function startMessage({ databases }: DefragmentationFacts): string {
   const longest = Math.max(...databases.map(({ expectedMs }) => expectedMs));
   return (
-    `${freeIn({ databases })}. Defragmenting one member at a time. Each is expected to be ` +
+    `${describeUnusedSpace({ databases })}. Defragmenting one member at a time. Each is expected to be ` +
     `unavailable for up to ${formatDuration(longest)}`
   );
 }
 
-function freeIn({ databases }: Pick<DefragmentationFacts, 'databases'>): string {
+function describeUnusedSpace({ databases }: Pick<DefragmentationFacts, 'databases'>): string {
   const freeBytes = databases.map(({ sizeBytes, inUseBytes }) => sizeBytes - inUseBytes);
-  const most = mebibytes(Math.max(...freeBytes));
+  const maxUnused = mebibytes(Math.max(...freeBytes));
   const names = joinWithAnd(databases.map(({ name }) => name));
   return databases.length === 1
-    ? `the database of ${names} has ${most} of unused space`
-    : `the databases of ${names} have up to ${most} of unused space each`;
+    ? `the database of ${names} has ${maxUnused} of unused space`
+    : `the databases of ${names} have up to ${maxUnused} of unused space each`;
 }
 
-function ended({ members, obstacle }: DefragmentationOutcome): News {
+function finishedEvent({ members, obstacle }: DefragmentationOutcome): LogEvent {
   const each = members.map(
     ({ name, sizeBytes, laterBytes, stallMs, expectedMs }) =>
       `${name} from ${mebibytes(sizeBytes)} to ${mebibytes(laterBytes)} in ${formatDuration(stallMs)} (expected: ${formatDuration(expectedMs)})`,
   );
   const done = each.length === 0 ? [] : [`defragmented ${joinWithAnd(each)}`];
-  const held =
+  const postponed =
     obstacle === undefined
       ? []
       : [`the remaining members were postponed: ${describeDefragBlocker(obstacle)}`];
-  const sentence = [...done, ...held].join('; ') || 'no database needs defragmentation any more';
+  const sentence =
+    [...done, ...postponed].join('; ') || 'no database needs defragmentation any more';
   return { level: 'info', news: 'database.defragmented', sentence };
 }
 
@@ -96,7 +99,7 @@ export function fragmentedWarning({
   const longest = Math.max(0, ...databases.map(({ expectedMs }) => expectedMs));
   if (longest <= defragMaxStallMs) return null;
   return (
-    `${freeIn({ databases })}. Automatic defragmentation is skipped, because a member would be ` +
+    `${describeUnusedSpace({ databases })}. Automatic defragmentation is skipped, because a member would be ` +
     `unavailable for about ${formatDuration(longest)}, longer than --defrag-max-stall. Run ` +
     '"e2d defrag" at a convenient time'
   );

@@ -10,9 +10,9 @@ import { RateLimit } from './rate-limit.ts';
 const timeoutMs = 30_000;
 
 /** The response size limit. One page of a list is much smaller. */
-const mostBytes = 32 * 1024 * 1024;
+const maxBytes = 32 * 1024 * 1024;
 
-export interface Asked<T> {
+export interface ServiceRequest<T> {
   /** The name of the service in error messages. */
   readonly service: string;
   readonly schema: z.ZodType<T>;
@@ -36,52 +36,61 @@ export interface Asked<T> {
  * Sends one JSON request. Rejects with `E2D_DISCOVERY` if the service denies access, is overloaded
  * or sends an invalid response, because an unknown list must not count as empty (S1).
  */
-export async function requestJson<T>(url: string, asked: Asked<T>): Promise<T> {
-  const answer = await requestJsonOrNull(url, asked);
-  if (answer !== null) return answer;
-  throw unusable(`${asked.service} returned HTTP 404.`);
+export async function requestJson<T>(url: string, options: ServiceRequest<T>): Promise<T> {
+  const response = await requestJsonOrNull(url, options);
+  if (response !== null) return response;
+  throw discoveryError(`${options.service} returned HTTP 404.`);
 }
 
 /** Like `requestJson`, but resolves to null for a 404. */
-export async function requestJsonOrNull<T>(url: string, asked: Asked<T>): Promise<T | null> {
-  const { service, schema, whenDenied, deniedStatus } = asked;
-  const { status, text } = await sendWithinRateLimit(url, asked);
+export async function requestJsonOrNull<T>(
+  url: string,
+  options: ServiceRequest<T>,
+): Promise<T | null> {
+  const { service, schema, whenDenied, deniedStatus } = options;
+  const { status, text } = await sendWithinRateLimit(url, options);
   if (status >= 200 && status < 300) {
-    const answer = schema.safeParse(jsonOrNull(text));
-    if (answer.success) return answer.data;
-    throw unusable(`${service} returned an unexpected response.`, {
-      cause: answer.error,
+    const response = schema.safeParse(jsonOrNull(text));
+    if (response.success) return response.data;
+    throw discoveryError(`${service} returned an unexpected response.`, {
+      cause: response.error,
     });
   }
-  if (status === 429 || asked.isRateLimitError?.(jsonOrNull(text))) {
-    throw unusable(`${service} returned HTTP ${status}: rate limit exceeded.`, {
+  if (status === 429 || options.isRateLimitError?.(jsonOrNull(text))) {
+    throw discoveryError(`${service} returned HTTP ${status}: rate limit exceeded.`, {
       remedy: 'e2d retries automatically. If this continues, check what else uses this API.',
     });
   }
   if (status === 401 || status === 403 || status === deniedStatus) {
-    throw unusable(`${service} returned HTTP ${status}.`, { remedy: whenDenied });
+    throw discoveryError(`${service} returned HTTP ${status}.`, { remedy: whenDenied });
   }
   if (status === 404) return null;
-  throw unusable(`${service} returned HTTP ${status}.`);
+  throw discoveryError(`${service} returned HTTP ${status}.`);
 }
 
 /** By server. They are shared because several loops of one node poll the same server. */
 const rateLimits = new Map<string, RateLimit>();
 
-async function sendWithinRateLimit(url: string, asked: Asked<unknown>): Promise<Answer> {
+async function sendWithinRateLimit(
+  url: string,
+  options: ServiceRequest<unknown>,
+): Promise<HttpResponse> {
   const { origin } = new URL(url);
   const limit = rateLimits.get(origin) ?? new RateLimit(systemClock);
   rateLimits.set(origin, limit);
   if (limit.isBackingOff) {
-    throw unusable(`${asked.service} asked e2d to pause its requests (Retry-After).`);
+    throw discoveryError(`${options.service} asked e2d to pause its requests (Retry-After).`);
   }
-  if (asked.intervalMs !== undefined) await limit.pace(asked.intervalMs, asked.signal);
-  const answer = await send(url, asked);
-  if (answer.status >= 400) limit.backOff(answer.headers);
-  return answer;
+  if (options.intervalMs !== undefined) await limit.pace(options.intervalMs, options.signal);
+  const response = await send(url, options);
+  if (response.status >= 400) limit.backOff(response.headers);
+  return response;
 }
 
-function unusable(problem: string, details: { remedy?: string; cause?: unknown } = {}): E2dError {
+function discoveryError(
+  problem: string,
+  details: { remedy?: string; cause?: unknown } = {},
+): E2dError {
   return new E2dError(problem, {
     code: 'E2D_DISCOVERY',
     remedy: 'e2d retries automatically.',
@@ -89,7 +98,7 @@ function unusable(problem: string, details: { remedy?: string; cause?: unknown }
   });
 }
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
@@ -101,30 +110,30 @@ interface Answer {
  */
 export function send(
   url: string,
-  asked: Pick<Asked<unknown>, 'headers' | 'sent' | 'tls' | 'signal'>,
-): Promise<Answer> {
-  const { tls = {}, signal, sent: { method, body } = { method: 'GET' } } = asked;
+  options: Pick<ServiceRequest<unknown>, 'headers' | 'sent' | 'tls' | 'signal'>,
+): Promise<HttpResponse> {
+  const { tls = {}, signal, sent: { method, body } = { method: 'GET' } } = options;
   const json = body === undefined ? null : JSON.stringify(body);
-  const headers = json === null ? asked.headers : { ...asked.headers, ...jsonHeaders(json) };
+  const headers = json === null ? options.headers : { ...options.headers, ...jsonHeaders(json) };
   const request = url.startsWith('https:') ? requestSecure : requestPlain;
   return new Promise((resolve, reject) => {
-    const either = deadline(timeoutMs, signal);
+    const abortSignal = deadline(timeoutMs, signal);
     const sent = request(
       url,
-      { method, headers, ...tls, signal: either, agent: false },
-      (answer) => {
+      { method, headers, ...tls, signal: abortSignal, agent: false },
+      (response) => {
         const chunks: Buffer[] = [];
         let bytes = 0;
-        answer.on('error', reject);
-        answer.on('data', (chunk: Buffer) => {
+        response.on('error', reject);
+        response.on('data', (chunk: Buffer) => {
           bytes += chunk.length;
-          if (bytes > mostBytes)
-            answer.destroy(new Error(`the response is larger than ${mostBytes} bytes`));
+          if (bytes > maxBytes)
+            response.destroy(new Error(`the response is larger than ${maxBytes} bytes`));
           else chunks.push(chunk);
         });
-        answer.on('end', () => {
+        response.on('end', () => {
           const text = Buffer.concat(chunks).toString();
-          resolve({ status: answer.statusCode ?? 0, headers: answer.headers, text });
+          resolve({ status: response.statusCode ?? 0, headers: response.headers, text });
         });
       },
     );

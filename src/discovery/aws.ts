@@ -46,7 +46,9 @@ export function byTags(argument: string): FindPeers {
   );
   return async (signal) => {
     const ec2 = new EC2Client(await awsClientOptions());
-    return withAwsClients([ec2], signal, (within) => addressesOf(ec2, filters, within));
+    return withAwsClients([ec2], signal, (timeoutSignal) =>
+      addressesOf(ec2, filters, timeoutSignal),
+    );
   };
 }
 
@@ -58,15 +60,15 @@ export function byAutoScalingGroup(): FindPeers {
   return async (signal) => {
     const options = await awsClientOptions();
     const [groups, ec2] = [new AutoScalingClient(options), new EC2Client(options)];
-    return withAwsClients([groups, ec2], signal, async (within) => {
+    return withAwsClients([groups, ec2], signal, async (timeoutSignal) => {
       const own = await fromMetadata('instance-id');
-      return addressesOf(ec2, [await groupFilter(own, groups, within)], within);
+      return addressesOf(ec2, [await groupFilter(own, groups, timeoutSignal)], timeoutSignal);
     });
   };
 }
 
 /** With a filter, an id that EC2 does not know (yet) does not fail the whole request. */
-function withIds(instances: readonly string[]): Filter {
+function instanceIdFilter(instances: readonly string[]): Filter {
   return { Name: 'instance-id', Values: [...instances] };
 }
 
@@ -87,8 +89,8 @@ async function groupFilter(
   }
   const ids: string[] = [];
   let hasWarmPool = false;
-  const wanted = { AutoScalingGroupNames: [group] };
-  for await (const page of paginateDescribeAutoScalingGroups({ client }, wanted, { abortSignal })) {
+  const query = { AutoScalingGroupNames: [group] };
+  for await (const page of paginateDescribeAutoScalingGroups({ client }, query, { abortSignal })) {
     for (const { Instances: instances = [], WarmPoolConfiguration } of page.AutoScalingGroups ??
       []) {
       ids.push(...instances.flatMap(({ InstanceId: id }) => id ?? []));
@@ -98,7 +100,7 @@ async function groupFilter(
   const warm = hasWarmPool ? await warmPoolOf(group, client, abortSignal) : [];
   // Roles set up for earlier versions lack that permission. The group tags its instances too.
   if (warm === null) return { Name: 'tag:aws:autoscaling:groupName', Values: [group] };
-  return withIds([...new Set([instanceId, ...ids, ...warm])]);
+  return instanceIdFilter([...new Set([instanceId, ...ids, ...warm])]);
 }
 
 /** A group does not list the instances in its warm pool. Null if AWS denies the request. */
@@ -108,9 +110,9 @@ async function warmPoolOf(
   abortSignal: AbortSignal,
 ): Promise<readonly string[] | null> {
   const ids: string[] = [];
-  const wanted = { AutoScalingGroupName: group };
+  const query = { AutoScalingGroupName: group };
   try {
-    for await (const page of paginateDescribeWarmPool({ client }, wanted, { abortSignal })) {
+    for await (const page of paginateDescribeWarmPool({ client }, query, { abortSignal })) {
       ids.push(...(page.Instances ?? []).flatMap(({ InstanceId: id }) => id ?? []));
     }
     return ids;
@@ -125,20 +127,20 @@ async function addressesOf(
   filters: Filter[],
   abortSignal: AbortSignal,
 ): Promise<readonly string[]> {
-  const found = await instancesBy(client, filters, abortSignal);
-  const left = found.filter(({ State }) => State?.Name !== 'terminated');
+  const found = await listInstances(client, filters, abortSignal);
+  const notTerminated = found.filter(({ State }) => State?.Name !== 'terminated');
   // An instance in an IPv6-only subnet has no private IPv4 address.
-  return left.flatMap((one) => one.PrivateIpAddress ?? one.Ipv6Address ?? []);
+  return notTerminated.flatMap((one) => one.PrivateIpAddress ?? one.Ipv6Address ?? []);
 }
 
-async function instancesBy(
+async function listInstances(
   client: EC2Client,
   filters: Filter[],
   abortSignal: AbortSignal,
 ): Promise<readonly Instance[]> {
   const found: Instance[] = [];
-  const wanted = { Filters: filters };
-  for await (const page of paginateDescribeInstances({ client }, wanted, { abortSignal })) {
+  const query = { Filters: filters };
+  for await (const page of paginateDescribeInstances({ client }, query, { abortSignal })) {
     const { Reservations: reservations = [] } = page;
     found.push(...reservations.flatMap(({ Instances: instances = [] }) => instances));
   }
@@ -166,10 +168,13 @@ async function awsClientOptions(): Promise<typeof clientOptions & { readonly reg
  */
 async function fromMetadata(what: string): Promise<string> {
   const isIpv6 = process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE'] === 'IPv6';
-  const usual = isIpv6 ? 'http://[fd00:ec2::254]' : 'http://169.254.169.254';
-  const at = (process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT'] ?? usual).replace(/\/$/, '');
+  const defaultEndpoint = isIpv6 ? 'http://[fd00:ec2::254]' : 'http://169.254.169.254';
+  const endpoint = (process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT'] ?? defaultEndpoint).replace(
+    /\/$/,
+    '',
+  );
   const ask = (path: string, asked: Pick<Parameters<typeof send>[1], 'headers' | 'sent'>) =>
-    send(`${at}/latest/${path}`, { ...asked, signal: deadline(metadataTimeoutMs) });
+    send(`${endpoint}/latest/${path}`, { ...asked, signal: deadline(metadataTimeoutMs) });
   // If no token arrives, for example because of the hop limit, IMDSv1 may still work.
   const token = await ask('api/token', {
     headers: { 'x-aws-ec2-metadata-token-ttl-seconds': '60' },
@@ -185,11 +190,11 @@ async function fromMetadata(what: string): Promise<string> {
   );
   if (status !== 200) {
     const reason = status === 0 ? text : `HTTP ${status}`;
-    const sentence = `the instance metadata service is unreachable or disabled (${reason})`;
-    throw new Error(sentence);
+    const message = `the instance metadata service is unreachable or disabled (${reason})`;
+    throw new Error(message);
   }
-  const told = text.trim();
-  if (/^[\w-]{1,64}$/.test(told)) return told;
+  const trimmed = text.trim();
+  if (/^[\w-]{1,64}$/.test(trimmed)) return trimmed;
   throw new Error(`the instance metadata service returned an invalid ${what}`);
 }
 
@@ -203,7 +208,7 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   [/^403 /, 'Allow the IAM role or user to describe instances and Auto Scaling groups.'],
 ];
 
-function explained(problem: unknown): E2dError {
+function toDiscoveryError(problem: unknown): E2dError {
   if (problem instanceof E2dError) return problem;
   const reason = reasonOf(problem);
   const [, remedy = 'e2d retries automatically.'] =
@@ -215,20 +220,20 @@ function explained(problem: unknown): E2dError {
 async function withAwsClients<T>(
   clients: readonly (EC2Client | AutoScalingClient)[],
   signal: AbortSignal,
-  work: (within: AbortSignal) => Promise<T>,
+  work: (timeoutSignal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   for (const { config } of clients) {
     const handle = config.requestHandler.handle.bind(config.requestHandler);
     config.requestHandler.handle = async (request, options) => {
-      const answer = await handle(request, options);
-      limitResponseBody(answer.response);
-      return answer;
+      const result = await handle(request, options);
+      limitResponseBody(result.response);
+      return result;
     };
   }
   try {
     return await work(deadline(listTimeoutMs, signal));
   } catch (problem) {
-    throw explained(problem);
+    throw toDiscoveryError(problem);
   } finally {
     for (const client of clients) client.destroy();
   }
@@ -248,8 +253,8 @@ export async function areTerminated(
   abortSignal: AbortSignal,
 ): Promise<boolean> {
   const client = new EC2Client(await awsClientOptions());
-  return withAwsClients([client], abortSignal, async (within) => {
-    const found = await instancesBy(client, [withIds(instances)], within);
+  return withAwsClients([client], abortSignal, async (timeoutSignal) => {
+    const found = await listInstances(client, [instanceIdFilter(instances)], timeoutSignal);
     const terminated = found.filter(({ State }) => State?.Name === 'terminated');
     return instances.every((id) => terminated.some(({ InstanceId }) => InstanceId === id));
   });

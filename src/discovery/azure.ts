@@ -36,7 +36,7 @@ const pageSchema = z.object({
 export function byInterfaceTags(argument: string, { metadata, management }: AzureUrls): FindPeers {
   const tags = parseLabels(argument);
   return async (signal) => {
-    const here = <T>(path: string, schema: z.ZodType<T>, deniedStatus?: number) =>
+    const getMetadata = <T>(path: string, schema: z.ZodType<T>, deniedStatus?: number) =>
       requestJson(`${metadata}/metadata/${path}`, {
         service: 'The Azure metadata service',
         schema,
@@ -47,12 +47,15 @@ export function byInterfaceTags(argument: string, { metadata, management }: Azur
         signal,
       });
     const resource = encodeURIComponent('https://management.azure.com/');
-    const { access_token: token } = await here(
+    const { access_token: token } = await getMetadata(
       `identity/oauth2/token?api-version=2018-02-01&resource=${resource}`,
       tokenSchema,
       noIdentityStatus,
     );
-    const { subscriptionId } = await here('instance/compute?api-version=2021-02-01', machineSchema);
+    const { subscriptionId } = await getMetadata(
+      'instance/compute?api-version=2021-02-01',
+      machineSchema,
+    );
     const found: string[] = [];
     const list = `/subscriptions/${subscriptionId}/providers/Microsoft.Network/networkInterfaces`;
     for (
@@ -66,8 +69,8 @@ export function byInterfaceTags(argument: string, { metadata, management }: Azur
         whenDenied: "Assign the Reader role to this machine's managed identity.",
         signal,
       });
-      for (const { tags: its, properties } of page.value) {
-        if (!hasAllTags(tags, its ?? {})) continue;
+      for (const { tags: interfaceTags, properties } of page.value) {
+        if (!hasAllTags(tags, interfaceTags ?? {})) continue;
         const [first] = properties.ipConfigurations ?? [];
         if (first?.properties.privateIPAddress) found.push(first.properties.privateIPAddress);
       }
@@ -78,9 +81,9 @@ export function byInterfaceTags(argument: string, { metadata, management }: Azur
 }
 
 /** Azure ignores case in tag names, but not in tag values. */
-function hasAllTags(wanted: readonly Label[], tags: Readonly<Record<string, string>>): boolean {
+function hasAllTags(required: readonly Label[], tags: Readonly<Record<string, string>>): boolean {
   const values = new Map(Object.entries(tags).map(([name, value]) => [name.toLowerCase(), value]));
-  return wanted.every(({ key, value }) => {
+  return required.every(({ key, value }) => {
     const found = values.get(key.toLowerCase());
     return value === undefined ? found !== undefined : found === value;
   });

@@ -7,7 +7,7 @@ import { E2dError } from '../errors/e2d-error.ts';
 import type { FindPeers } from './find-peers.ts';
 
 const timeoutMs = 30_000;
-const mostBytes = 64 * 1024;
+const maxBytes = 64 * 1024;
 
 /**
  * Any user can read the arguments of a process, but only its owner can read its environment (S20).
@@ -25,58 +25,58 @@ export function byCommand(command: string): FindPeers {
   return async (signal) => {
     const lines = (await outputOf(command, signal)).split('\n');
     const found: string[] = [];
-    for (const [at, line] of lines.entries()) {
+    for (const [index, line] of lines.entries()) {
       const words = line.split(/[\s,]+/).filter((word) => word !== '');
-      for (const word of words) found.push(...(await addressesOf(word, at + 1)));
+      for (const word of words) found.push(...(await addressesOf(word, index + 1)));
       signal.throwIfAborted();
     }
     if (found.length > 0 || lines.every((line) => line.trim() === '')) return found;
-    throw unusable('printed only host names that do not exist');
+    throw commandError('printed only host names that do not exist');
   };
 }
 
 /** A name that no longer exists is skipped. A failed lookup throws, as it may hide a peer (S1). */
 async function addressesOf(word: string, line: number): Promise<readonly string[]> {
   const { host, port } = parseAddress(word) ?? {};
-  if (!host) throw unusable(`printed an invalid address on line ${line}`);
+  if (!host) throw commandError(`printed an invalid address on line ${line}`);
   if (isIP(host) !== 0) return [word];
   try {
     const found = await lookup(host, { all: true });
     return found.map(({ address }) => (port == null ? address : hostPort(address, port)));
-  } catch (problem) {
-    if (problem instanceof Error && 'code' in problem && problem.code === 'ENOTFOUND') return [];
-    throw unusable(`printed a host name on line ${line} whose DNS lookup failed`);
+  } catch (reason) {
+    if (reason instanceof Error && 'code' in reason && reason.code === 'ENOTFOUND') return [];
+    throw commandError(`printed a host name on line ${line} whose DNS lookup failed`);
   }
 }
 
 /** If the command is aborted, all of its child processes are killed too. */
-function outputOf(command: string, stopped: AbortSignal): Promise<string> {
-  const signal = deadline(timeoutMs, stopped);
+function outputOf(command: string, stopSignal: AbortSignal): Promise<string> {
+  const signal = deadline(timeoutMs, stopSignal);
   const child = spawn('sh', ['-c', script], {
     env: { ...process.env, [variable]: command },
     stdio: ['ignore', 'pipe', 'ignore'],
     detached: true,
   });
   return new Promise<string>((resolve, reject) => {
-    const cutShort = (problem: string) => {
+    const abort = (reason: string) => {
       killProcessGroup(child);
-      reject(unusable(problem));
+      reject(commandError(reason));
     };
     const chunks: Buffer[] = [];
     let bytes = 0;
     child.stdout.on('data', (chunk: Buffer) => {
       bytes += chunk.length;
-      if (bytes > mostBytes) cutShort(`printed more than ${mostBytes} bytes`);
+      if (bytes > maxBytes) abort(`printed more than ${maxBytes} bytes`);
       else chunks.push(chunk);
     });
-    const late = () => cutShort(`did not finish within ${timeoutMs / 1000} s`);
-    if (signal.aborted) late();
-    signal.addEventListener('abort', late, { once: true });
-    child.on('error', () => reject(unusable('cannot run because no shell could be started')));
-    child.on('close', (code, by) => {
-      signal.removeEventListener('abort', late);
+    const onTimeout = () => abort(`did not finish within ${timeoutMs / 1000} s`);
+    if (signal.aborted) onTimeout();
+    signal.addEventListener('abort', onTimeout, { once: true });
+    child.on('error', () => reject(commandError('cannot run because no shell could be started')));
+    child.on('close', (code, exitSignal) => {
+      signal.removeEventListener('abort', onTimeout);
       if (code === 0) resolve(Buffer.concat(chunks).toString());
-      else reject(unusable(`exited with ${by ?? code}`));
+      else reject(commandError(`exited with ${exitSignal ?? code}`));
     });
   });
 }
@@ -92,8 +92,8 @@ function killProcessGroup({ pid, stdout }: ChildProcess): void {
   }
 }
 
-function unusable(problem: string): E2dError {
-  return new E2dError(`The command ${problem}.`, {
+function commandError(reason: string): E2dError {
+  return new E2dError(`The command ${reason}.`, {
     code: 'E2D_DISCOVERY',
     remedy: 'Run it manually as the e2d user to see its error output.',
   });

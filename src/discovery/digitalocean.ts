@@ -10,7 +10,7 @@ export interface DigitalOceanUrls {
 }
 
 /** If no tag is given, discovery uses this droplet's tags that start with this prefix. */
-const ownPrefix = 'e2d';
+const defaultTagPrefix = 'e2d';
 
 /** A token may send 5,000 requests an hour. At this interval, five nodes use about a third. */
 const intervalMs = 10_000;
@@ -42,10 +42,12 @@ export function byDropletTags(
     const found: string[] = [];
     const query = `/v2/droplets?per_page=200&tag_name=${encodeURIComponent(first)}`;
     for (let url: string | undefined = `${api}${query}`; url !== undefined; ) {
-      const page = await pageAt(url, token, signal);
-      const fit = page.droplets.filter(({ tags }) => others.every((tag) => tags.includes(tag)));
+      const page = await fetchPage(url, token, signal);
+      const matching = page.droplets.filter(({ tags }) =>
+        others.every((tag) => tags.includes(tag)),
+      );
       found.push(
-        ...fit
+        ...matching
           .flatMap(({ networks }) => networks.v4)
           .filter(({ type }) => type === 'private')
           .map((network) => network.ip_address),
@@ -64,16 +66,16 @@ async function ownTags(metadata: string, signal: AbortSignal): Promise<readonly 
     whenDenied: 'Specify a tag with --peer-discovery do-tags:TAG.',
     signal,
   });
-  const own = tags.filter((tag) => tag.startsWith(ownPrefix));
+  const own = tags.filter((tag) => tag.startsWith(defaultTagPrefix));
   // Without a tag the API would list all droplets of the account.
   if (own.length > 0) return own;
-  throw new E2dError(`This droplet has no tag that starts with ${ownPrefix}.`, {
+  throw new E2dError(`This droplet has no tag that starts with ${defaultTagPrefix}.`, {
     code: 'E2D_DISCOVERY',
     remedy: 'Add such a tag to every droplet in the cluster, or use --peer-discovery do-tags:TAG.',
   });
 }
 
-function pageAt(url: string, token: string | null, signal: AbortSignal) {
+function fetchPage(url: string, token: string | null, signal: AbortSignal) {
   return requestJson(url, {
     service: 'DigitalOcean',
     schema: pageSchema,

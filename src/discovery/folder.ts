@@ -8,34 +8,34 @@ import type { FindPeers } from './find-peers.ts';
  * share may have been down for hours while a cluster kept running (S1). After a week, no operator
  * still expects the machine to return.
  */
-const forgottenAfterMs = 7 * 24 * 60 * 60_000;
+const expireAfterMs = 7 * 24 * 60 * 60_000;
 /** Matches an address encoded with `encodeURIComponent`. */
-const named = /^((?:[\w.-]|%5B|%5D|%3A)+)\.node$/;
+const nodeFilePattern = /^((?:[\w.-]|%5B|%5D|%3A)+)\.node$/;
 
 /**
  * Finds the nodes that have registered in a shared directory, and registers `own` (`host:port`)
  * there too. A node that has not registered for a week counts as gone, and its file is removed.
  */
-export function byFolder(folder: string, own: string): FindPeers {
+export function byFolder(directory: string, own: string): FindPeers {
   return async () => {
     // An unmounted share or a typo must not create a directory that only this machine sees.
-    const isThere = await stat(folder).then(
+    const exists = await stat(directory).then(
       (found) => found.isDirectory(),
       () => false,
     );
-    if (!isThere)
-      throw new Error(`the directory ${folder} does not exist: create it, or mount the share`);
-    const ownFile = join(folder, `${encodeURIComponent(own)}.node`);
+    if (!exists)
+      throw new Error(`the directory ${directory} does not exist: create it, or mount the share`);
+    const ownFile = join(directory, `${encodeURIComponent(own)}.node`);
     await writeFileAtomically(ownFile, `${own}\n`);
     // The share's clock sets all file times, so the machines' clocks do not matter (S21).
     const { mtimeMs: nowMs } = await stat(ownFile);
-    const files = (await readdir(folder)).filter((name) => named.test(name));
+    const files = (await readdir(directory)).filter((name) => nodeFilePattern.test(name));
     const found = files.map(async (name) => {
-      const path = join(folder, name);
-      const written = await stat(path).catch(() => null);
-      const isForgotten = written !== null && nowMs - written.mtimeMs > forgottenAfterMs;
-      if (isForgotten) await rm(path, { force: true });
-      return isForgotten ? [] : [decodeURIComponent(named.exec(name)?.[1] ?? '')];
+      const path = join(directory, name);
+      const stats = await stat(path).catch(() => null);
+      const isExpired = stats !== null && nowMs - stats.mtimeMs > expireAfterMs;
+      if (isExpired) await rm(path, { force: true });
+      return isExpired ? [] : [decodeURIComponent(nodeFilePattern.exec(name)?.[1] ?? '')];
     });
     return (await Promise.all(found)).flat();
   };

@@ -7,7 +7,7 @@ import type { Log } from '../log/create-log.ts';
 import type { FindPeers } from './find-peers.ts';
 import { type DiscoveryAccess, finderOf } from './finder.ts';
 
-const pauses = { whileMissingMs: 5_000, afterFailureMs: 60_000, otherwiseMs: 60_000 };
+const pollDelays = { whileMissingMs: 5_000, afterFailureMs: 60_000, otherwiseMs: 60_000 };
 
 export interface DiscoveryParts {
   readonly methods: readonly DiscoveryMethod[];
@@ -40,9 +40,9 @@ export function followDiscovery(parts: DiscoveryParts): DiscoveryWatch {
   const watches = sources.map((source) =>
     startPolling(
       async (signal) => {
-        const pauseMs = await source.look(signal);
+        const delayMs = await source.look(signal);
         parts.onFound([...new Set(sources.flatMap(({ found }) => found))]);
-        return pauseMs;
+        return delayMs;
       },
       { clock: parts.clock, firstAfterMs: 0 },
     ),
@@ -65,7 +65,7 @@ class Source {
   /** A warning that the source lists this machine under an address that it does not advertise. */
   astray: string | null = null;
   /** The last logged result. Null before the first answer and after a failure. */
-  #finding: string | null = null;
+  #lastLogged: string | null = null;
   #failures = 0;
   #find: FindPeers | null = null;
   readonly #method: DiscoveryMethod;
@@ -83,48 +83,53 @@ class Source {
     const { name } = this.#method;
     try {
       this.#find ??= await finderOf(this.#method, access);
-      const found = (await this.#find(signal)).map((one, at) => this.#withPort(one, at)).sort();
-      const finding = `${name} found ${found.length === 0 ? 'no peers' : found.join(', ')}.`;
-      if (finding !== this.#finding) log.info(finding);
-      this.#finding = finding;
+      const found = (await this.#find(signal))
+        .map((one, index) => this.#withPort(one, index))
+        .sort();
+      const summary = `${name} found ${found.length === 0 ? 'no peers' : found.join(', ')}.`;
+      if (summary !== this.#lastLogged) log.info(summary);
+      this.#lastLogged = summary;
       this.found = found;
       this.problem = null;
       this.pending = null;
-      this.#compareOwn(found);
+      this.#checkOwnAddress(found);
       this.#failures = 0;
-      return isComplete() ? pauses.otherwiseMs : pauses.whileMissingMs;
+      return isComplete() ? pollDelays.otherwiseMs : pollDelays.whileMissingMs;
     } catch (error) {
       signal.throwIfAborted();
       const problem = `--peer-discovery ${name} failed: ${textWithRemedy(error)}`;
       if (problem !== this.problem) log.warn(problem);
       this.problem = problem;
-      this.#finding = null;
+      this.#lastLogged = null;
       this.#failures += 1;
-      return Math.min(pauses.whileMissingMs * 2 ** (this.#failures - 1), pauses.afterFailureMs);
+      return Math.min(
+        pollDelays.whileMissingMs * 2 ** (this.#failures - 1),
+        pollDelays.afterFailureMs,
+      );
     }
   }
 
   /** Warns if the source lists this machine under an address other than its gossip address. */
-  #compareOwn(found: readonly string[]): void {
+  #checkOwnAddress(found: readonly string[]): void {
     const { access, ownAddresses, log } = this.#parts;
     const hosts = found.map((one) => parseAddress(one)?.host);
-    const told = parseAddress(access.own)?.host;
-    const other = hosts.includes(told)
+    const advertisedHost = parseAddress(access.own)?.host;
+    const other = hosts.includes(advertisedHost)
       ? undefined
       : ownAddresses().find((one) => hosts.includes(one));
     const astray =
       other === undefined
         ? null
         : `${this.#method.name} lists this machine as ${other}, but the node advertises ` +
-          `${told}: set the correct address with --host`;
+          `${advertisedHost}: set the correct address with --host`;
     if (astray !== null && astray !== this.astray) log.warn(`${astray}.`);
     this.astray = astray;
   }
 
   /** An invalid address may contain a secret, so the error does not quote it (S20). */
-  #withPort(address: string, at: number): string {
+  #withPort(address: string, index: number): string {
     const { host, port } = parseAddress(address) ?? {};
-    if (!host) throw new Error(`result ${at + 1} is not a valid address`);
+    if (!host) throw new Error(`result ${index + 1} is not a valid address`);
     return hostPort(host, port ?? this.#parts.port);
   }
 }

@@ -49,7 +49,7 @@ export function byInstanceLabels(
     .map(({ key, value }) => `labels.${key}${value === undefined ? ':*' : `="${value}"`}`)
     .join(' AND ');
   return async (signal) => {
-    const here = <T>(what: string, schema: z.ZodType<T>, deniedStatus?: number) =>
+    const getMetadata = <T>(what: string, schema: z.ZodType<T>, deniedStatus?: number) =>
       requestJson(`${metadata}/computeMetadata/v1/${what}`, {
         service: 'The Google Cloud metadata server',
         schema,
@@ -58,12 +58,12 @@ export function byInstanceLabels(
         deniedStatus,
         signal,
       });
-    const { access_token: token } = await here(
+    const { access_token: token } = await getMetadata(
       'instance/service-accounts/default/token',
       tokenSchema,
       noServiceAccountStatus,
     );
-    const { projectId } = await here(
+    const { projectId } = await getMetadata(
       'project/?recursive=true',
       z.object({ projectId: z.string() }),
     );

@@ -48,8 +48,8 @@ export function byServerLabels(
           signal,
         },
       );
-      for (const { private_net: inside, public_net: outside } of servers) {
-        const [address = outside.ipv4?.ip] = inside.map(({ ip }) => ip);
+      for (const { private_net: privateNetworks, public_net: publicNetwork } of servers) {
+        const [address = publicNetwork.ipv4?.ip] = privateNetworks.map(({ ip }) => ip);
         if (address !== undefined) found.push(address);
       }
       page = meta.pagination.next_page;

@@ -58,16 +58,16 @@ const fileSchema = z.object({
 export async function readKubeconfig(
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<ApiServer> {
-  const [named] = (env['KUBECONFIG'] ?? '').split(':').filter((one) => one !== '');
-  const path = named ?? join(env['HOME'] ?? '/root', '.kube/config');
+  const [configuredPath] = (env['KUBECONFIG'] ?? '').split(':').filter((one) => one !== '');
+  const path = configuredPath ?? join(env['HOME'] ?? '/root', '.kube/config');
   const file = await readFile(path, 'utf8')
-    .then(parsed)
+    .then(parseKubeconfig)
     .catch((cause) => {
-      throw unusable(`the kubeconfig ${path} cannot be read (${textOf(cause)})`);
+      throw kubeconfigError(`the kubeconfig ${path} cannot be read (${textOf(cause)})`);
     });
-  const { context } = found(file.contexts, file['current-context'], path);
-  const { cluster } = found(file.clusters, context.cluster, path);
-  const { user } = found(file.users, context.user, path);
+  const { context } = findEntry(file.contexts, file['current-context'], path);
+  const { cluster } = findEntry(file.clusters, context.cluster, path);
+  const { user } = findEntry(file.users, context.user, path);
   const contentOf = async (data: string | undefined, name: string | undefined) => {
     if (data !== undefined) return Buffer.from(data, 'base64').toString();
     return name === undefined ? undefined : readFile(resolve(dirname(path), name), 'utf8');
@@ -96,7 +96,7 @@ export async function readKubeconfig(
  * The YAML parser's errors quote the line, which may hold a token, so only its number is given
  * (S20).
  */
-function parsed(text: string): z.infer<typeof fileSchema> {
+function parseKubeconfig(text: string): z.infer<typeof fileSchema> {
   const document = parseDocument(text, { schema: 'failsafe', prettyErrors: false });
   const [error] = document.errors;
   if (error !== undefined) {
@@ -109,17 +109,17 @@ function parsed(text: string): z.infer<typeof fileSchema> {
   throw new Error(`${issue?.path.join('.')} is missing or invalid`);
 }
 
-function found<T extends { readonly name: string }>(
+function findEntry<T extends { readonly name: string }>(
   entries: readonly T[],
   name: string,
   path: string,
 ): T {
   const entry = entries.find((one) => one.name === name);
   if (entry !== undefined) return entry;
-  throw unusable(`the kubeconfig ${path} refers to "${name}" but does not define it`);
+  throw kubeconfigError(`the kubeconfig ${path} refers to "${name}" but does not define it`);
 }
 
-function unusable(problem: string): E2dError {
+function kubeconfigError(problem: string): E2dError {
   return new E2dError(`Cannot find the Kubernetes API: ${problem}.`, {
     code: 'E2D_DISCOVERY',
     remedy: 'Run e2d in a pod with a service account, or set KUBECONFIG.',

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { z } from 'zod';
-import { type Asked, requestJson, requestJsonOrNull } from './ask-service.ts';
+import { requestJson, requestJsonOrNull, type ServiceRequest } from './ask-service.ts';
 import { type ApiServer, readKubeconfig } from './kubeconfig.ts';
 
 export interface KubernetesEnvironment {
@@ -17,7 +17,7 @@ export interface KubernetesApi {
   /** Gets the resource at this path. Rejects with `E2D_DISCOVERY`. */
   ask<T>(path: string, schema: z.ZodType<T>): Promise<T>;
   /** Like `ask`, but can also write. Resolves to null if the resource does not exist. */
-  find<T>(path: string, schema: z.ZodType<T>, sent?: Asked<T>['sent']): Promise<T | null>;
+  find<T>(path: string, schema: z.ZodType<T>, sent?: ServiceRequest<T>['sent']): Promise<T | null>;
 }
 
 /**
@@ -25,15 +25,15 @@ export interface KubernetesApi {
  * describes the required permission, for error messages.
  */
 export async function kubernetesApi(
-  place: KubernetesEnvironment,
+  environment: KubernetesEnvironment,
   { may, signal }: { readonly may: string; readonly signal: AbortSignal },
 ): Promise<KubernetesApi> {
-  const { url, namespace, token, ...tls } = await apiServer(place);
+  const { url, namespace, token, ...tls } = await apiServer(environment);
   const access = {
     service: 'The Kubernetes API',
     headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
     whenDenied:
-      place.env['KUBERNETES_SERVICE_HOST'] === undefined
+      environment.env['KUBERNETES_SERVICE_HOST'] === undefined
         ? `Use a kubeconfig whose user has a token or certificate and can ${may}. Credential ` +
           'plugins are not supported.'
         : `Give this pod's service account a role that can ${may}.`,
@@ -48,11 +48,11 @@ export async function kubernetesApi(
   };
 }
 
-const usualAccountDir = '/var/run/secrets/kubernetes.io/serviceaccount';
+const defaultAccountDir = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 async function apiServer({
   env,
-  accountDir = usualAccountDir,
+  accountDir = defaultAccountDir,
 }: KubernetesEnvironment): Promise<ApiServer> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = env;
   if (host === undefined) return readKubeconfig(env);

@@ -22,15 +22,15 @@ const slicesSchema = z.object({
  * Finds the pods that match a label selector, including those that are not ready or are
  * terminating: `app=etcd,tier=db[,namespace=NS]`.
  */
-export function byPodLabels(argument: string, place: KubernetesEnvironment): FindPeers {
-  const { rest: labelSelector, namespace } = withNamespace(argument);
+export function byPodLabels(argument: string, environment: KubernetesEnvironment): FindPeers {
+  const { rest: labelSelector, namespace } = splitNamespace(argument);
   return async (signal) => {
     const query = new URLSearchParams({ labelSelector });
-    const api = await kubernetesApi(place, { may: 'list pods', signal });
+    const api = await kubernetesApi(environment, { may: 'list pods', signal });
     const pods = `/api/v1/namespaces/${namespace ?? api.namespace}/pods`;
     const { items } = await api.ask(`${pods}?${query}`, podsSchema);
     return items
-      .filter(({ status }) => !hasEnded(status.phase))
+      .filter(({ status }) => !hasTerminated(status.phase))
       .flatMap(({ status }) => status.podIP ?? []);
   };
 }
@@ -39,11 +39,11 @@ export function byPodLabels(argument: string, place: KubernetesEnvironment): Fin
  * Finds the endpoints of a service, ready or not: `etcd[,namespace=NS]`. Nodes become ready only
  * after they have found each other, and they keep serving while they terminate.
  */
-export function byEndpoints(argument: string, place: KubernetesEnvironment): FindPeers {
-  const { rest: service, namespace } = withNamespace(argument);
+export function byEndpoints(argument: string, environment: KubernetesEnvironment): FindPeers {
+  const { rest: service, namespace } = splitNamespace(argument);
   return async (signal) => {
     const query = new URLSearchParams({ labelSelector: `kubernetes.io/service-name=${service}` });
-    const api = await kubernetesApi(place, { may: 'list endpointslices', signal });
+    const api = await kubernetesApi(environment, { may: 'list endpointslices', signal });
     const slices = `/apis/discovery.k8s.io/v1/namespaces/${namespace ?? api.namespace}/endpointslices`;
     const { items } = await api.ask(`${slices}?${query}`, slicesSchema);
     return items
@@ -53,11 +53,11 @@ export function byEndpoints(argument: string, place: KubernetesEnvironment): Fin
 }
 
 /** The address of a finished pod may have been reused. A pod in phase `Unknown` may still run. */
-function hasEnded(phase: string | undefined): boolean {
+function hasTerminated(phase: string | undefined): boolean {
   return phase === 'Succeeded' || phase === 'Failed';
 }
 
-function withNamespace(argument: string): { readonly rest: string; readonly namespace?: string } {
+function splitNamespace(argument: string): { readonly rest: string; readonly namespace?: string } {
   const pairs = argument.split(',');
   const found = pairs.find((pair) => pair.startsWith('namespace='));
   const rest = pairs.filter((pair) => pair !== found).join(',');

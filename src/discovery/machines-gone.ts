@@ -4,7 +4,7 @@ import { textOf } from '../errors/e2d-error.ts';
 import type { Log } from '../log/create-log.ts';
 import { areTerminated } from './aws.ts';
 
-const lookEveryMs = 10_000;
+const pollIntervalMs = 10_000;
 
 /**
  * Resolves once AWS reports all of these instances as terminated. An instance that AWS does not
@@ -15,7 +15,7 @@ export async function awaitMachinesGone(
   { clock, log }: { readonly clock: Clock; readonly log: Pick<Log, 'info' | 'warn'> },
   signal: AbortSignal,
 ): Promise<null> {
-  let told = '';
+  let lastWarning = '';
   for (;;) {
     try {
       if (await areTerminated(machines, signal)) break;
@@ -24,10 +24,10 @@ export async function awaitMachinesGone(
       const reason = textOf(error).replace(/\.$/, '');
       const problem =
         `Cannot get the state of ${machines.join(', ')} from the cloud provider: ` + `${reason}.`;
-      if (problem !== told) log.warn(problem);
-      told = problem;
+      if (problem !== lastWarning) log.warn(problem);
+      lastWarning = problem;
     }
-    await pause(lookEveryMs, clock, signal);
+    await pause(pollIntervalMs, clock, signal);
   }
   log.info(
     { rule: 'S2' },

@@ -8,13 +8,13 @@ import type { DiscoveryAccess } from './finder.ts';
 /**
  * In these clouds, peers use a machine's private address, but its first address is often public.
  */
-const withTwoNetworks: readonly DiscoveryName[] = ['do-tags', 'hetzner-labels'];
+const dualNetworkMethods: readonly DiscoveryName[] = ['do-tags', 'hetzner-labels'];
 
 /** The time limit for querying a source and resolving the names that it returns. */
-const askedMs = 20_000;
+const queryTimeoutMs = 20_000;
 
 /** Returns the IP addresses that a source finds. */
-export type AskSource = (
+export type QuerySource = (
   method: DiscoveryMethod,
   access: Omit<DiscoveryAccess, 'own'>,
 ) => Promise<readonly string[]>;
@@ -24,7 +24,7 @@ export interface OwnAddressQuery {
   readonly own: readonly string[];
   readonly methods: readonly DiscoveryMethod[];
   readonly access: Omit<DiscoveryAccess, 'own'>;
-  readonly ask?: AskSource | undefined;
+  readonly ask?: QuerySource | undefined;
 }
 
 /**
@@ -36,19 +36,19 @@ export async function findOwnAddress({
   own,
   methods,
   access,
-  ask = askSource,
+  ask = querySource,
 }: OwnAddressQuery): Promise<string | null> {
-  const isAwaited = methods.some(hasTwoNetworks);
+  const mustBeListed = methods.some(hasTwoNetworks);
   // In those clouds, even a single address is checked: the second network may come up late at boot.
-  if (own.length < 2 && !isAwaited) return null;
+  if (own.length < 2 && !mustBeListed) return null;
   // A shared directory only lists the address that this node chose earlier.
   const sources = methods.filter(({ name }) => name !== 'file');
-  const answers = await Promise.allSettled(sources.map((method) => ask(method, access)));
-  const found = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+  const results = await Promise.allSettled(sources.map((method) => ask(method, access)));
+  const found = results.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
   const address = own.find((one) => found.includes(one));
   if (address !== undefined) return address;
-  if (!isAwaited) return null;
-  const reasons = answers.flatMap((one, index) => {
+  if (!mustBeListed) return null;
+  const reasons = results.flatMap((one, index) => {
     const source = sources[index];
     const isRelevant = one.status === 'rejected' && source !== undefined && hasTwoNetworks(source);
     return isRelevant ? textWithRemedy(one.reason) : [];
@@ -57,21 +57,21 @@ export async function findOwnAddress({
 }
 
 function hasTwoNetworks({ name }: DiscoveryMethod): boolean {
-  return withTwoNetworks.includes(name);
+  return dualNetworkMethods.includes(name);
 }
 
 function ownAddressUnknownError(problem: string): E2dError {
-  const sentence =
+  const message =
     "Cannot determine this machine's address from --peer-discovery (set it with --host): " +
     `${problem}`;
-  return new E2dError(sentence, { code: 'E2D_NOT_READY' });
+  return new E2dError(message, { code: 'E2D_NOT_READY' });
 }
 
-const askSource: AskSource = async (method, access) => {
+const querySource: QuerySource = async (method, access) => {
   const { finderOf } = await import('./finder.ts');
-  const signal = deadline(askedMs);
+  const signal = deadline(queryTimeoutMs);
   // A hanging DNS lookup cannot be cancelled.
-  const late = new Promise<never>((_, reject) => {
+  const timeout = new Promise<never>((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
   });
   const find = await finderOf(method, { ...access, own: '' });
@@ -79,12 +79,12 @@ const askSource: AskSource = async (method, access) => {
     const hosts = (await find(signal)).flatMap((one) => parseAddress(one)?.host ?? []);
     return (await Promise.all(hosts.map(addressesOf))).flat();
   };
-  return Promise.race([addresses(), late]);
+  return Promise.race([addresses(), timeout]);
 };
 
 /** Resolves a host. Returns an empty list if the name does not resolve. */
 async function addressesOf(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host];
   const { byName } = await import('./dns.ts');
-  return byName(host)(deadline(askedMs)).catch(() => []);
+  return byName(host)(deadline(queryTimeoutMs)).catch(() => []);
 }

@@ -1,4 +1,4 @@
-import type { CloudPlace } from '../../machines/probe-facts.ts';
+import type { MachinePlacement } from '../../machines/probe-facts.ts';
 import type { Clock } from '../clock/clock.ts';
 import { startPolling } from '../clock/keep-looking.ts';
 import type { DiscoveryMethod } from '../config/discovery.ts';
@@ -7,21 +7,21 @@ import type { Log } from '../log/create-log.ts';
 
 /** Node startup waits for at most this many attempts. */
 const attemptsAtStartup = 3;
-const pauses = { firstMs: 1_000, longestMs: 60_000 };
+const retryDelays = { firstMs: 1_000, longestMs: 60_000 };
 
 interface Parts {
   readonly clock: Pick<Clock, 'setTimeout' | 'clearTimeout'>;
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
-interface Patience {
+interface WaitOptions {
   /** False for a node with data, which starts immediately and learns its machine id later. */
   readonly isAwaited: boolean;
   /** Stops the wait, but not the polling. */
   readonly signal: AbortSignal;
 }
 
-type AskCloud = () => Promise<CloudPlace>;
+type QueryCloud = () => Promise<MachinePlacement>;
 
 /**
  * Gets this machine's identity from the cloud that is used for discovery. The metadata service may
@@ -30,12 +30,12 @@ type AskCloud = () => Promise<CloudPlace>;
  */
 export async function findOwnMachine(
   methods: readonly DiscoveryMethod[],
-  { isAwaited, signal, ...parts }: Parts & Patience,
-  ask: AskCloud = askAws,
+  { isAwaited, signal, ...parts }: Parts & WaitOptions,
+  query: QueryCloud = queryAws,
 ): Promise<OwnMachine | null> {
   const isAws = methods.some(({ name }) => name === 'ec2-tags' || name === 'aws-autoscaling-group');
   if (!isAws) return null;
-  const machine = new OwnMachine(ask, parts);
+  const machine = new OwnMachine(query, parts);
   if (isAwaited && !signal.aborted) {
     await new Promise<void>((done) => {
       machine.onSettled = done;
@@ -45,55 +45,55 @@ export async function findOwnMachine(
   return machine;
 }
 
-async function askAws(): Promise<CloudPlace> {
+async function queryAws(): Promise<MachinePlacement> {
   const { ownInstance } = await import('./aws.ts');
   return ownInstance();
 }
 
 /** This machine's identity in the cloud. The cloud is polled until it answers. */
 export class OwnMachine {
-  place: CloudPlace = { machineIsUnknown: true };
+  place: MachinePlacement = { machineIsUnknown: true };
   /** Called when the cloud has answered, or after a few failed attempts. */
   onSettled: () => void = () => undefined;
   readonly stop: () => void;
-  #problem: string | null = null;
-  #asked = 0;
-  readonly #ask: AskCloud;
+  #lastError: string | null = null;
+  #attempts = 0;
+  readonly #query: QueryCloud;
   readonly #log: Parts['log'];
 
-  constructor(ask: AskCloud, { clock, log }: Parts) {
-    this.#ask = ask;
+  constructor(query: QueryCloud, { clock, log }: Parts) {
+    this.#query = query;
     this.#log = log;
-    this.stop = startPolling(() => this.#look(), { clock, firstAfterMs: 0 }).stop;
+    this.stop = startPolling(() => this.#poll(), { clock, firstAfterMs: 0 }).stop;
   }
 
   /** Polls once, and returns the delay before the next poll. */
-  async #look(): Promise<number> {
+  async #poll(): Promise<number> {
     try {
-      const place = await this.#ask();
+      const place = await this.#query();
       if (place.machine === undefined) throw new Error('the response has no instance ID');
       this.place = place;
-      if (this.#problem !== null)
+      if (this.#lastError !== null)
         this.#log.info(`The cloud provider identifies this machine as ${place.machine}.`);
-      this.#problem = null;
+      this.#lastError = null;
       this.stop();
     } catch (error) {
       const problem = textOf(error);
-      if (this.#problem === null)
+      if (this.#lastError === null)
         this.#log.warn(
           `Cannot get this machine's instance ID from the cloud provider: ${problem}.`,
         );
-      this.#problem = problem;
+      this.#lastError = problem;
     }
-    this.#asked += 1;
-    if (this.#problem === null || this.#asked === attemptsAtStartup) this.onSettled();
-    return Math.min(pauses.firstMs * 2 ** (this.#asked - 1), pauses.longestMs);
+    this.#attempts += 1;
+    if (this.#lastError === null || this.#attempts === attemptsAtStartup) this.onSettled();
+    return Math.min(retryDelays.firstMs * 2 ** (this.#attempts - 1), retryDelays.longestMs);
   }
 
   warnings(): readonly string[] {
-    if (this.#problem === null) return [];
+    if (this.#lastError === null) return [];
     return [
-      `cannot get this machine's instance ID from the cloud provider (${this.#problem}): if ` +
+      `cannot get this machine's instance ID from the cloud provider (${this.#lastError}): if ` +
         'all machines are lost, their replacements will not restore the cluster automatically',
     ];
   }

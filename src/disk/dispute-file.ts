@@ -3,22 +3,22 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
-import type { DisputeMemory } from '../runtime/host.ts';
+import type { DisputeStore } from '../runtime/host.ts';
 
 const disputeSchema = z.object({ copies: z.array(z.string()) });
 
 /**
- * A real host's `DisputeMemory`, stored in the state dir. An unreadable file still counts as a
+ * A real host's `DisputeStore`, stored in the state dir. An unreadable file still counts as a
  * dispute.
  */
-export function disputeFile(stateDir: string): DisputeMemory {
+export function disputeFile(stateDir: string): DisputeStore {
   const path = join(stateDir, 'dispute.json');
   return {
     read: async () => {
       try {
         return disputeSchema.parse(JSON.parse(await readSmallFile(path))).copies;
-      } catch (problem) {
-        return (problem as NodeJS.ErrnoException).code === 'ENOENT' ? null : [];
+      } catch (error) {
+        return (error as NodeJS.ErrnoException).code === 'ENOENT' ? null : [];
       }
     },
     write: (copies) =>

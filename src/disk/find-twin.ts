@@ -1,10 +1,10 @@
-import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
 import { isLoopbackPeerUrl, isSameAddress } from '../../machines/quorum.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
 
-const answersWithinMs = 1_000;
+const statusTimeoutMs = 1_000;
 
 /**
  * S22: adds to a survey the URL at which another etcd runs as the same member as the local data.
@@ -12,10 +12,10 @@ const answersWithinMs = 1_000;
  * machine's. In larger clusters, the other members detect it.
  */
 export async function withDuplicateMember(
-  survey: HostSurvey,
+  survey: HostCheck,
   { urls }: Pick<NodeConfig, 'urls'>,
   endpoints: Pick<EndpointPool, 'at'>,
-): Promise<HostSurvey> {
+): Promise<HostCheck> {
   const { data } = survey;
   if (data.kind !== 'readable' || data.member === null) return survey;
   const { listedAt, members = [], member } = data;
@@ -25,8 +25,9 @@ export async function withDuplicateMember(
   if (runsAt === urls.clientAdvertise) return survey;
   const found = await endpoints
     .at(runsAt)
-    .status({ timeoutMs: answersWithinMs })
+    .status({ timeoutMs: statusTimeoutMs })
     .catch(() => null);
-  const isIt = found?.memberId === member.memberId && found.clusterId === member.clusterId;
-  return isIt ? { ...survey, data: { ...data, runsAt } } : survey;
+  const isSameMemberId =
+    found?.memberId === member.memberId && found.clusterId === member.clusterId;
+  return isSameMemberId ? { ...survey, data: { ...data, runsAt } } : survey;
 }

@@ -13,12 +13,12 @@ export function lostAddressFinder(
   urls: EtcdUrls,
   clock: Pick<Clock, 'nowMs'> = systemClock,
 ): () => Promise<string | null> {
-  const findLack = lackFinder(urls);
-  let missedSinceMs: number | null = null;
+  const findMissingAddress = lackFinder(urls);
+  let missingSinceMs: number | null = null;
   return async () => {
-    const address = await findLack();
-    missedSinceMs = address === null ? null : (missedSinceMs ?? clock.nowMs());
-    const isLost = missedSinceMs !== null && clock.nowMs() - missedSinceMs >= lostAfterMs;
+    const address = await findMissingAddress();
+    missingSinceMs = address === null ? null : (missingSinceMs ?? clock.nowMs());
+    const isLost = missingSinceMs !== null && clock.nowMs() - missingSinceMs >= lostAfterMs;
     return isLost ? `the address ${address} has been missing from this machine for a minute` : null;
   };
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
-import type { DataOwner, LogReach } from '../../machines/disk-facts.ts';
+import type { DataOwner, LogHighWaterMark } from '../../machines/disk-facts.ts';
 import { isSameMember } from '../../machines/lifecycle/older-copy.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { isDiskUnwritable } from '../errors/disk-trouble.ts';
@@ -13,7 +13,7 @@ import { readSmallFile } from '../etcd/data-dir/small-file.ts';
 import { readOwner } from '../etcd/data-dir/wal-owner.ts';
 import { isEtcdOn } from '../etcd/process/adopt.ts';
 import { respondsAt } from '../etcd/process/vital-signs.ts';
-import { foldersFor, foldersToWrite } from './mark-folders.ts';
+import { directoriesToWrite, markerDirectories } from './mark-folders.ts';
 import { realPathOf } from './mounts.ts';
 
 const voterSchema = z
@@ -22,7 +22,7 @@ const voterSchema = z
 const votersSchema = z.array(voterSchema).readonly();
 
 /** Unknown fields from a later e2d are preserved when the marker is rewritten. */
-const markSchema = z.looseObject({
+const markerSchema = z.looseObject({
   dataDir: z.string(),
   /** The mount point of the data dir's file system, or null for the root file system. */
   mountPoint: z.string().nullable(),
@@ -82,11 +82,11 @@ const markSchema = z.looseObject({
  * and the position of the member's raft log. Without it, an empty mount point looks like a new
  * machine.
  */
-export type MachineMark = Readonly<z.infer<typeof markSchema>>;
+export type MachineMarker = Readonly<z.infer<typeof markerSchema>>;
 
-export type SeenSnapshot = NonNullable<NonNullable<MachineMark['store']>['newest']>;
+export type SeenSnapshot = NonNullable<NonNullable<MachineMarker['store']>['newest']>;
 
-export interface MarkPlace {
+export interface MarkerLocation {
   readonly dataDir: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
@@ -97,11 +97,14 @@ export interface MarkPlace {
 }
 
 /** Returns the location of a node's marker on this machine. */
-export function markPlaceOf({ dataDir, urls }: Pick<NodeConfig, 'dataDir' | 'urls'>): MarkPlace {
+export function markerLocationOf({
+  dataDir,
+  urls,
+}: Pick<NodeConfig, 'dataDir' | 'urls'>): MarkerLocation {
   return { dataDir, env: process.env, peerUrl: urls.peerAdvertise };
 }
 
-const nothing = {
+const emptyMarker = {
   mountPoint: null,
   isApart: false,
   peerUrl: null,
@@ -115,18 +118,18 @@ const nothing = {
  * data dir has data, a damaged marker counts as absent, because no disk is missing and it will be
  * rewritten.
  */
-export async function readMark(place: MarkPlace): Promise<MachineMark | null> {
-  return readMarkAt(await markPathOf(place), place);
+export async function readMachineMarker(location: MarkerLocation): Promise<MachineMarker | null> {
+  return readMarkerAt(await markerPathOf(location), location);
 }
 
-async function readMarkAt(
+async function readMarkerAt(
   path: string | null,
-  { dataDir }: MarkPlace,
-): Promise<MachineMark | null> {
+  { dataDir }: MarkerLocation,
+): Promise<MachineMarker | null> {
   if (path === null) return null;
-  const mark = parseMark(await readSmallFile(path));
+  const mark = parseMarker(await readSmallFile(path));
   if (mark !== null) return mark;
-  if (await isThere(join(dataDir, 'member'))) return null;
+  if (await exists(join(dataDir, 'member'))) return null;
   throw new E2dError(`The marker file ${path} is damaged.`, {
     code: 'E2D_MARK_DAMAGED',
     remedy: `put the data back in ${dataDir}, or delete the marker file if there was no data`,
@@ -137,17 +140,19 @@ async function readMarkAt(
  * Returns the path of a node's marker, or null. This is called every second, so it reads all of the
  * machine's markers only if none matches the node's own name and port.
  */
-export async function markPathOf(place: MarkPlace): Promise<string | null> {
-  const dataDir = await realPathOf(place.dataDir);
-  const named = await namedMarks(place, dataDir);
-  const isOwn = ({ mark }: FoundMark) => isAtPort(mark, place.peerUrl);
+export async function markerPathOf(location: MarkerLocation): Promise<string | null> {
+  const dataDir = await realPathOf(location.dataDir);
+  const named = await markersByName(location, dataDir);
+  const isOwn = ({ mark }: FoundMarker) => matchesPort(mark, location.peerUrl);
   const [own] = named.filter(isOwn).sort((a, b) => editionOf(b) - editionOf(a));
   if (own !== undefined) return own.path;
-  const others = (await marksOf(place.env)).filter(({ mark }) => mark.dataDir === dataDir);
+  const others = (await readAllMarkers(location.env)).filter(
+    ({ mark }) => mark.dataDir === dataDir,
+  );
   const renamed = others.find(isOwn);
   if (renamed !== undefined) return renamed.path;
   for (const { path, mark } of [...named, ...others])
-    if (!(await isOfAnother(mark, place))) return path;
+    if (!(await belongsToOtherNode(mark, location))) return path;
   return null;
 }
 
@@ -155,69 +160,74 @@ export async function markPathOf(place: MarkPlace): Promise<string | null> {
  * Returns every marker that a start of this node could read, the latest first. There are several
  * after a marker directory was read-only for a while. A damaged marker has `mark: null`.
  */
-export async function marksOfNode(place: MarkPlace): Promise<readonly FoundMark[]> {
-  const dataDir = await realPathOf(place.dataDir);
-  const others = (await marksOf(place.env)).filter(({ mark }) => mark.dataDir === dataDir);
-  const named = await namedMarks(place, dataDir);
+export async function markersOfNode(location: MarkerLocation): Promise<readonly FoundMarker[]> {
+  const dataDir = await realPathOf(location.dataDir);
+  const others = (await readAllMarkers(location.env)).filter(
+    ({ mark }) => mark.dataDir === dataDir,
+  );
+  const named = await markersByName(location, dataDir);
   const all = [...new Map([...named, ...others].map((one) => [one.path, one])).values()];
-  const own = all.filter(({ mark }) => isAtPort(mark, place.peerUrl));
+  const own = all.filter(({ mark }) => matchesPort(mark, location.peerUrl));
   if (own.length > 0) return own.sort((a, b) => editionOf(b) - editionOf(a));
-  const path = await markPathOf(place);
+  const path = await markerPathOf(location);
   return all.filter((one) => one.path === path);
 }
 
-async function namedMarks(place: MarkPlace, dataDir: string): Promise<readonly FoundMark[]> {
-  const folders = foldersFor(place.env);
-  const paths = namesFor(dataDir, place.peerUrl).flatMap((name) =>
-    folders.map((folder) => join(folder, name)),
+async function markersByName(
+  location: MarkerLocation,
+  dataDir: string,
+): Promise<readonly FoundMarker[]> {
+  const directories = markerDirectories(location.env);
+  const paths = namesFor(dataDir, location.peerUrl).flatMap((name) =>
+    directories.map((folder) => join(folder, name)),
   );
-  const named: FoundMark[] = [];
+  const named: FoundMarker[] = [];
   for (const path of paths) {
-    if (await isThere(path)) named.push({ path, mark: parseMark(await readSmallFile(path)) });
+    if (await exists(path)) named.push({ path, mark: parseMarker(await readSmallFile(path)) });
   }
   return named;
 }
 
-function editionOf({ mark }: FoundMark): number {
+function editionOf({ mark }: FoundMarker): number {
   return mark?.edition ?? 0;
 }
 
 /** Checks whether a marker belongs to the node at this peer URL, or does not name a node. */
-function isAtPort(mark: MachineMark | null, peerUrl: string | undefined): boolean {
+function matchesPort(mark: MachineMarker | null, peerUrl: string | undefined): boolean {
   return !mark?.peerUrl || peerUrl === undefined || portOf(mark.peerUrl) === portOf(peerUrl);
 }
 
-const respondsWithinMs = 1_000;
+const probeTimeoutMs = 1_000;
 
 /**
  * Checks whether a marker with a different port belongs to another node with the same data dir
  * path. If there is local data, its member ID decides. Otherwise a node must respond at that port,
  * because this node may have changed its port and its disk may be unmounted (S1).
  */
-async function isOfAnother(
-  mark: MachineMark | null,
-  { dataDir, peerUrl }: MarkPlace,
+async function belongsToOtherNode(
+  mark: MachineMarker | null,
+  { dataDir, peerUrl }: MarkerLocation,
 ): Promise<boolean> {
   if (!mark?.peerUrl || peerUrl === undefined) return false;
   const owner = await readOwner(join(dataDir, 'member', 'wal')).catch(() => null);
   if (owner !== null && mark.reach !== null) return !isSameMember(mark.reach, owner);
-  const there = new URL(peerUrl);
-  there.port = portOf(mark.peerUrl);
-  return (await respondsAt(there.href, respondsWithinMs)) === true;
+  const probeUrl = new URL(peerUrl);
+  probeUrl.port = portOf(mark.peerUrl);
+  return (await respondsAt(probeUrl.href, probeTimeoutMs)) === true;
 }
 
 /**
  * Returns the furthest raft log position that a member has reached in any data dir on this machine,
  * or null. Its data may have been copied to a bigger disk and grown there.
  */
-export async function furthestReach(
-  { env }: Pick<MarkPlace, 'env'>,
+export async function furthestLogPosition(
+  { env }: Pick<MarkerLocation, 'env'>,
   { memberId, clusterId }: DataOwner,
-): Promise<LogReach | null> {
-  return (await marksOf(env))
+): Promise<LogHighWaterMark | null> {
+  return (await readAllMarkers(env))
     .flatMap(({ mark: { reach } }) => (reach === null ? [] : [reach]))
     .filter((reach) => reach.memberId === memberId && reach.clusterId === clusterId)
-    .reduce<LogReach | null>((a, b) => (a !== null && a.index >= b.index ? a : b), null);
+    .reduce<LogHighWaterMark | null>((a, b) => (a !== null && a.index >= b.index ? a : b), null);
 }
 
 export interface OtherDataDir {
@@ -233,16 +243,16 @@ export interface OtherDataDir {
  * had this peer URL, or if its etcd is not running, because this node's address may have changed
  * too. Without this check, a node started on an empty data dir would look like a new machine.
  */
-export async function dataDirBefore(
-  { dataDir, env }: MarkPlace,
+export async function findPreviousDataDir(
+  { dataDir, env }: MarkerLocation,
   peerUrl: string,
 ): Promise<OtherDataDir | null> {
   const own = await realPathOf(dataDir);
-  for (const { mark, path: rememberedIn } of await marksOf(env)) {
+  for (const { mark, path: rememberedIn } of await readAllMarkers(env)) {
     const { dataDir: other, reach, peerUrl: before } = mark;
     if (before === null || reach === null || other === own || !mayBeSameNode(before, peerUrl))
       continue;
-    if (!(await isThere(join(other, 'member')))) continue;
+    if (!(await exists(join(other, 'member')))) continue;
     if (before !== peerUrl && (await isEtcdOn(other))) continue;
     return { dataDir: other, peerUrl: before, rememberedIn };
   }
@@ -258,62 +268,64 @@ function mayBeSameNode(before: string, now: string): boolean {
   return a === b || !(a.startsWith('127.') || b.startsWith('127.'));
 }
 
-export interface FoundMark<Mark = MachineMark | null> {
+export interface FoundMarker<Mark = MachineMarker | null> {
   readonly path: string;
   readonly mark: Mark;
 }
 
 /** Reads all readable markers on this machine. */
-export async function marksOf(env: MarkPlace['env']): Promise<readonly FoundMark<MachineMark>[]> {
-  return (await Promise.all(foldersFor(env).map(marksIn))).flat();
+export async function readAllMarkers(
+  env: MarkerLocation['env'],
+): Promise<readonly FoundMarker<MachineMarker>[]> {
+  return (await Promise.all(markerDirectories(env).map(readMarkersIn))).flat();
 }
 
 /**
  * Reads all markers in a directory. Unreadable ones are skipped, because they say nothing about
  * this data dir.
  */
-async function marksIn(folder: string): Promise<readonly FoundMark<MachineMark>[]> {
+async function readMarkersIn(folder: string): Promise<readonly FoundMarker<MachineMarker>[]> {
   const names = await readdir(folder).catch(() => []);
   const found = names
     .filter((name) => /^mark-[0-9a-f]+\.json$/.test(name))
     .map(async (name) => {
       const path = join(folder, name);
-      const mark = parseMark(await readSmallFile(path).catch(() => ''));
+      const mark = parseMarker(await readSmallFile(path).catch(() => ''));
       return mark === null ? [] : [{ path, mark }];
     });
   return (await Promise.all(found)).flat();
 }
 
 /** Returns null if the marker is damaged. */
-function parseMark(text: string): MachineMark | null {
-  return markSchema.safeParse(jsonOrNull(text)).data ?? null;
+function parseMarker(text: string): MachineMarker | null {
+  return markerSchema.safeParse(jsonOrNull(text)).data ?? null;
 }
 
-type Changes = Partial<Omit<MachineMark, 'dataDir' | 'edition'>>;
+type Changes = Partial<Omit<MachineMarker, 'dataDir' | 'edition'>>;
 
-let writing: Promise<unknown> = Promise.resolve();
+let lastWrite: Promise<unknown> = Promise.resolve();
 
 /** Updates some fields of the marker, and returns its path. */
-export function writeMark(place: MarkPlace, changes: Changes): Promise<string> {
+export function writeMachineMarker(location: MarkerLocation, changes: Changes): Promise<string> {
   // Serialize writes, because concurrent ones would overwrite each other's changes.
-  const written = writing.then(() => changeMark(place, changes));
-  writing = written.catch(() => null);
+  const written = lastWrite.then(() => updateMarker(location, changes));
+  lastWrite = written.catch(() => null);
   return written;
 }
 
-async function changeMark(place: MarkPlace, changes: Changes): Promise<string> {
-  const dataDir = await realPathOf(place.dataDir);
-  const pathBefore = await markPathOf(place);
-  const before = await readMarkAt(pathBefore, place);
-  const peerUrl = before?.peerUrl ?? place.peerUrl ?? null;
-  const mark: MachineMark = { ...nothing, ...before, peerUrl, ...changes, dataDir };
-  if (pathBefore !== null && JSON.stringify(before) === JSON.stringify(mark)) return pathBefore;
-  const name = pathBefore ? basename(pathBefore) : await freeName(place, dataDir);
-  let trouble: unknown;
-  for (const { folder, isApart } of await foldersToWrite(place.env, dataDir)) {
+async function updateMarker(location: MarkerLocation, changes: Changes): Promise<string> {
+  const dataDir = await realPathOf(location.dataDir);
+  const previousPath = await markerPathOf(location);
+  const before = await readMarkerAt(previousPath, location);
+  const peerUrl = before?.peerUrl ?? location.peerUrl ?? null;
+  const mark: MachineMarker = { ...emptyMarker, ...before, peerUrl, ...changes, dataDir };
+  if (previousPath !== null && JSON.stringify(before) === JSON.stringify(mark)) return previousPath;
+  const name = previousPath ? basename(previousPath) : await unusedName(location, dataDir);
+  let firstError: unknown;
+  for (const { folder, isApart } of await directoriesToWrite(location.env, dataDir)) {
     const path = join(folder, name);
-    const staysApart = mark.isApart && (trouble === undefined || isApart);
-    const next = { ...mark, isApart: staysApart, edition: mark.edition + 1 };
+    const isOnOtherDisk = mark.isApart && (firstError === undefined || isApart);
+    const next = { ...mark, isApart: isOnOtherDisk, edition: mark.edition + 1 };
     const text = `${JSON.stringify(next)}\n`;
     try {
       await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -321,16 +333,16 @@ async function changeMark(place: MarkPlace, changes: Changes): Promise<string> {
     } catch (problem) {
       // Try another disk. Without any marker, an older copy of the data could vote (S2).
       if (!isDiskUnwritable(problem)) throw problem;
-      trouble ??= problem;
+      firstError ??= problem;
       continue;
     }
     // If the preferred directory is just not writable, its marker stays. `edition` identifies the
     // newer one.
-    const isMoved = pathBefore !== null && pathBefore !== path && trouble === undefined;
-    if (isMoved) await rm(pathBefore, { force: true });
+    const isMoved = previousPath !== null && previousPath !== path && firstError === undefined;
+    if (isMoved) await rm(previousPath, { force: true });
     return path;
   }
-  throw trouble;
+  throw firstError;
 }
 
 /**
@@ -353,9 +365,11 @@ async function writeInPlace(path: string, text: string, problem: unknown): Promi
 }
 
 /** Returns the data dir's marker name, or a node-specific name if another node already uses it. */
-async function freeName({ env, peerUrl }: MarkPlace, dataDir: string): Promise<string> {
+async function unusedName({ env, peerUrl }: MarkerLocation, dataDir: string): Promise<string> {
   const [shared = '', own = shared] = namesFor(dataDir, peerUrl).reverse();
-  const taken = await Promise.all(foldersFor(env).map((folder) => isThere(join(folder, shared))));
+  const taken = await Promise.all(
+    markerDirectories(env).map((folder) => exists(join(folder, shared))),
+  );
   return taken.includes(true) ? own : shared;
 }
 
@@ -374,7 +388,7 @@ function portOf(url: string): string {
   return port || (protocol === 'https:' ? '443' : '80');
 }
 
-async function isThere(path: string): Promise<boolean> {
+async function exists(path: string): Promise<boolean> {
   try {
     await stat(path);
     return true;

@@ -6,7 +6,7 @@ import { mountPointOf, readMounts, realPathOf } from './mounts.ts';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Returns the conventional state directories: systemd's, XDG's, and the system or user default. */
-export function foldersFor(env: Environment): readonly string[] {
+export function markerDirectories(env: Environment): readonly string[] {
   const { STATE_DIRECTORY: service, XDG_STATE_HOME: xdg } = env;
   const isRoot = process.geteuid?.() === 0;
   return [
@@ -21,34 +21,34 @@ export function foldersFor(env: Environment): readonly string[] {
  * Adds the directories that e2d's systemd units name in `$STATE_DIRECTORY`, if they belong to this
  * user. A command that an operator runs in a shell does not inherit that variable.
  */
-export async function withServiceFolders(
+export async function withServiceDirectories(
   env: Environment,
   clusterName: string | undefined,
 ): Promise<Environment> {
   const uid = process.geteuid?.();
-  const folders = env['STATE_DIRECTORY']?.split(':') ?? [];
+  const directories = env['STATE_DIRECTORY']?.split(':') ?? [];
   for (const folder of [join('/var/lib/e2d', clusterName ?? ''), '/var/lib/e2d.machine']) {
     const owner = (await stat(folder).catch(() => null))?.uid;
-    if (owner !== undefined && (uid === owner || uid === 0)) folders.push(folder);
+    if (owner !== undefined && (uid === owner || uid === 0)) directories.push(folder);
   }
-  return { ...env, STATE_DIRECTORY: folders.join(':') };
+  return { ...env, STATE_DIRECTORY: directories.join(':') };
 }
 
 /**
  * Returns the directories in order of preference for writing a marker. Those outside the data dir's
  * disk come first, because a marker on that disk would go missing with it.
  */
-export async function foldersToWrite(
+export async function directoriesToWrite(
   env: Environment,
   dataDir: string,
 ): Promise<readonly { readonly folder: string; readonly isApart: boolean }[]> {
   const { mounted } = await readMounts();
   const ownMount = mountPointOf(dataDir, mounted);
-  const folders = foldersFor(env).map(async (folder) => ({
+  const directories = markerDirectories(env).map(async (folder) => ({
     folder,
     isApart: mountPointOf(await realPathOf(folder), mounted) !== ownMount,
   }));
-  return (await Promise.all(folders)).sort((a, b) => Number(b.isApart) - Number(a.isApart));
+  return (await Promise.all(directories)).sort((a, b) => Number(b.isApart) - Number(a.isApart));
 }
 
 /**

@@ -3,18 +3,18 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { Log } from '../log/create-log.ts';
 import {
-  type FoundMark,
-  type MachineMark,
-  type MarkPlace,
-  markPathOf,
-  marksOf,
-  readMark,
-  writeMark,
+  type FoundMarker,
+  type MachineMarker,
+  type MarkerLocation,
+  markerPathOf,
+  readAllMarkers,
+  readMachineMarker,
+  writeMachineMarker,
 } from './machine-mark.ts';
 import { isAtOrAbove, missingMount, mountPointOf, readMounts, realPathOf } from './mounts.ts';
 
 /** The fields of a marker that describe the data dir's disk. */
-type DiskMark = Pick<MachineMark, 'dataDir' | 'mountPoint' | 'isApart'>;
+type DiskMarker = Pick<MachineMarker, 'dataDir' | 'mountPoint' | 'isApart'>;
 
 export interface MissingDisk {
   readonly problem: string;
@@ -26,10 +26,13 @@ export interface MissingDisk {
  * mount point. Returns null if none is known to be missing. An empty mount point must not be
  * mistaken for an empty disk (S1).
  */
-export async function findMissingDisk(path: string, place: MarkPlace): Promise<MissingDisk | null> {
-  const mark = await readMark(place);
-  const markPath = mark && (await markPathOf(place));
-  return findMissingDiskByMarks(path, mark && markPath ? [{ mark, path: markPath }] : []);
+export async function findMissingDisk(
+  path: string,
+  location: MarkerLocation,
+): Promise<MissingDisk | null> {
+  const mark = await readMachineMarker(location);
+  const markerPath = mark && (await markerPathOf(location));
+  return findMissingDiskByMarkers(path, mark && markerPath ? [{ mark, path: markerPath }] : []);
 }
 
 /**
@@ -38,15 +41,15 @@ export async function findMissingDisk(path: string, place: MarkPlace): Promise<M
  */
 export async function findMissingStateDisk(
   stateDir: string,
-  env: MarkPlace['env'],
+  env: MarkerLocation['env'],
 ): Promise<MissingDisk | null> {
-  return findMissingDiskByMarks(stateDir, await marksOf(env));
+  return findMissingDiskByMarkers(stateDir, await readAllMarkers(env));
 }
 
 /** Finds a path's missing disk using `/etc/fstab` and these markers, or returns null. */
-export async function findMissingDiskByMarks(
+export async function findMissingDiskByMarkers(
   path: string,
-  marks: readonly FoundMark<DiskMark>[],
+  markers: readonly FoundMarker<DiskMarker>[],
 ): Promise<MissingDisk | null> {
   const [real, mounts] = await Promise.all([realPathOf(path), readMounts()]);
   const listed = missingMount(real, mounts);
@@ -56,20 +59,24 @@ export async function findMissingDiskByMarks(
       remedy: `mount ${listed}. If that disk is permanently lost, mount an empty one there`,
     };
   }
-  for (const { mark, path: markPath } of marks) {
+  for (const { mark, path: markerPath } of markers) {
     const remedy =
       'mount the disk again. If it is permanently lost, mount an empty one, or run ' +
-      `"rm ${markPath}" to continue without it`;
-    const known = mark.mountPoint;
-    if (known !== null && !mounts.mounted.includes(known) && isAtOrAbove(known, real)) {
-      const problem = `${path} was on a disk mounted at ${known}, and nothing is mounted there now`;
+      `"rm ${markerPath}" to continue without it`;
+    const recordedMount = mark.mountPoint;
+    if (
+      recordedMount !== null &&
+      !mounts.mounted.includes(recordedMount) &&
+      isAtOrAbove(recordedMount, real)
+    ) {
+      const problem = `${path} was on a disk mounted at ${recordedMount}, and nothing is mounted there now`;
       return { problem, remedy };
     }
     // In a container the path is always a mount. Without the disk, it is the underlying directory.
-    const isOfData = mark.isApart && isAtOrAbove(mark.dataDir, real);
-    if (isOfData && (await areOnSameDevice(mark.dataDir, markPath))) {
+    const isUnderDataDir = mark.isApart && isAtOrAbove(mark.dataDir, real);
+    if (isUnderDataDir && (await areOnSameDevice(mark.dataDir, markerPath))) {
       return {
-        problem: `${path} was on a separate disk, but is now on the same disk as ${markPath}`,
+        problem: `${path} was on a separate disk, but is now on the same disk as ${markerPath}`,
         remedy,
       };
     }
@@ -82,36 +89,36 @@ async function areOnSameDevice(path: string, other: string): Promise<boolean> {
   return one?.dev !== undefined && one.dev === two?.dev;
 }
 
-/** Describes the data dir's current disk, for a marker at `markPath`. */
+/** Describes the data dir's current disk, for a marker at `markerPath`. */
 export async function diskOf(
   dataDir: string,
-  markPath: string,
-): Promise<Pick<DiskMark, 'mountPoint' | 'isApart'>> {
+  markerPath: string,
+): Promise<Pick<DiskMarker, 'mountPoint' | 'isApart'>> {
   const { mounted } = await readMounts();
   const mountPoint = mountPointOf(await realPathOf(dataDir), mounted);
   if (mountPoint === '/') return { mountPoint: null, isApart: false };
-  return { mountPoint, isApart: !(await areOnSameDevice(dataDir, markPath)) };
+  return { mountPoint, isApart: !(await areOnSameDevice(dataDir, markerPath)) };
 }
 
 /** Records where the data dir is mounted, unless it is on the root file system. */
-export async function rememberDisk(place: MarkPlace): Promise<void> {
-  if ((await findMissingDisk(place.dataDir, place)) !== null) return;
+export async function recordDisk(location: MarkerLocation): Promise<void> {
+  if ((await findMissingDisk(location.dataDir, location)) !== null) return;
   const { mounted } = await readMounts();
-  const mountPoint = mountPointOf(await realPathOf(place.dataDir), mounted);
+  const mountPoint = mountPointOf(await realPathOf(location.dataDir), mounted);
   if (mountPoint === '/') return;
-  const markPath = await writeMark(place, { mountPoint });
-  const isApart = !(await areOnSameDevice(place.dataDir, markPath));
-  await writeMark(place, { isApart });
+  const markerPath = await writeMachineMarker(location, { mountPoint });
+  const isApart = !(await areOnSameDevice(location.dataDir, markerPath));
+  await writeMachineMarker(location, { isApart });
 }
 
 /** Treats an unreadable marker as a missing disk, because it may record one. */
 function unknownDisk(error: unknown): MissingDisk {
   const remedy = error instanceof E2dError ? error.remedy : undefined;
-  const readable = 'make that file readable by the user that runs e2d';
-  return { problem: textOf(error), remedy: remedy ?? readable };
+  const defaultRemedy = 'make that file readable by the user that runs e2d';
+  return { problem: textOf(error), remedy: remedy ?? defaultRemedy };
 }
 
-const lookEveryMs = 1_000;
+const pollIntervalMs = 1_000;
 
 export interface DiskWait {
   readonly log: Log;
@@ -126,17 +133,17 @@ export interface DiskWait {
  */
 export async function waitForDisk(
   stateDir: string,
-  place: MarkPlace,
+  location: MarkerLocation,
   { log, signal, onMissing }: DiskWait,
 ): Promise<boolean> {
-  let told = '';
+  let lastWarning = '';
   while (!signal.aborted) {
-    const missing = await findMissingDisk(stateDir, place).catch(unknownDisk);
+    const missing = await findMissingDisk(stateDir, location).catch(unknownDisk);
     if (missing === null) return true;
-    if (missing.problem !== told) log.warn({ rule: 'S1', ...missing }, 'A disk is missing.');
-    told = missing.problem;
+    if (missing.problem !== lastWarning) log.warn({ rule: 'S1', ...missing }, 'A disk is missing.');
+    lastWarning = missing.problem;
     await onMissing(missing);
-    await pause(lookEveryMs, null, { signal }).catch(() => null);
+    await pause(pollIntervalMs, null, { signal }).catch(() => null);
   }
   return false;
 }

@@ -12,23 +12,23 @@ export async function readMounts(): Promise<Mounts> {
     readFile('/proc/self/mountinfo', 'utf8'),
     readFile('/etc/fstab', 'utf8').catch(() => ''),
   ]);
-  return { mounted: mountedIn(mountinfo), listed: listedIn(fstab) };
+  return { mounted: parseMountinfo(mountinfo), listed: parseFstab(fstab) };
 }
 
 /** The mount points of `/proc/self/mountinfo`. */
-export function mountedIn(mountinfo: string): readonly string[] {
+export function parseMountinfo(mountinfo: string): readonly string[] {
   return fieldsOf(mountinfo).flatMap((fields) =>
-    fields[4] === undefined ? [] : [plain(fields[4])],
+    fields[4] === undefined ? [] : [decodeMountPoint(fields[4])],
   );
 }
 
 /** Returns the mount points that an fstab mounts at boot. */
-export function listedIn(fstab: string): readonly string[] {
+export function parseFstab(fstab: string): readonly string[] {
   return fieldsOf(fstab)
     .filter(([source = '#', , , options = '']) => {
       return !source.startsWith('#') && !options.split(',').includes('noauto');
     })
-    .flatMap(([, point]) => (point?.startsWith('/') ? [plain(point)] : []));
+    .flatMap(([, point]) => (point?.startsWith('/') ? [decodeMountPoint(point)] : []));
 }
 
 /** Returns the mount point that contains a path. */
@@ -45,14 +45,14 @@ export function missingMount(path: string, { mounted, listed }: Mounts): string 
 
 /** Resolves the links in a path, as far as the path exists. */
 export async function realPathOf(path: string): Promise<string> {
-  const whole = resolve(path);
+  const absolute = resolve(path);
   try {
-    return await realpath(whole);
+    return await realpath(absolute);
   } catch {
-    const above = dirname(whole);
-    return above === whole
-      ? whole
-      : resolve(await realPathOf(above), whole.slice(above.length + (above === '/' ? 0 : 1)));
+    const above = dirname(absolute);
+    return above === absolute
+      ? absolute
+      : resolve(await realPathOf(above), absolute.slice(above.length + (above === '/' ? 0 : 1)));
   }
 }
 
@@ -68,7 +68,7 @@ function fieldsOf(table: string): readonly (readonly string[])[] {
 }
 
 /** Decodes a mount point, in which whitespace is escaped as octal. */
-function plain(name: string): string {
+function decodeMountPoint(name: string): string {
   const text = name.replaceAll(/\\([0-7]{3})/g, (_, octal) =>
     String.fromCharCode(Number.parseInt(octal, 8)),
   );

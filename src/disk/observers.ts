@@ -4,7 +4,7 @@ import { repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import { knownPlace, type ReadOnlyNodeResources } from '../runtime/resources.ts';
 import { withCheck$ } from './with-check.ts';
 
-const hostSurveyEveryMs = 1_000;
+const hostCheckIntervalMs = 1_000;
 
 /** Checks the disks repeatedly, because a disk may be mounted late or be repaired. */
 export function surveyHost(
@@ -14,7 +14,7 @@ export function surveyHost(
   const { host, clock, scheduler } = resources;
   const check = () =>
     from(host.surveyData()).pipe(map((survey) => ({ ...survey, ...knownPlace(resources) })));
-  return repeatProbe$({ everyMs$: of(hostSurveyEveryMs), scheduler }, check).pipe(
+  return repeatProbe$({ everyMs$: of(hostCheckIntervalMs), scheduler }, check).pipe(
     distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
     switchMap((survey) => withCheck$(survey, resources, isRejected)),
     map((survey) => ({ type: 'host.surveyed', atMs: clock.nowMs(), survey })),

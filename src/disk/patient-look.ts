@@ -1,8 +1,8 @@
-import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
 import type { Clock } from '../clock/clock.ts';
 
 /** A disk that takes longer than this for a few small reads counts as hung. */
-const patienceMs = 10_000;
+const diskTimeoutMs = 10_000;
 const tickMs = 1_000;
 
 /**
@@ -11,13 +11,13 @@ const tickMs = 1_000;
  * time during which this process was frozen does not count.
  */
 export function withDiskTimeout(
-  look: () => Promise<HostSurvey>,
+  check: () => Promise<HostCheck>,
   { dataDir, clock }: { readonly dataDir: string; readonly clock: Clock },
-): () => Promise<HostSurvey> {
-  const hanging: HostSurvey = {
+): () => Promise<HostCheck> {
+  const hungResult: HostCheck = {
     data: {
       kind: 'unknown',
-      problem: `the disk of ${dataDir} has not responded for ${patienceMs / 1000} s`,
+      problem: `the disk of ${dataDir} has not responded for ${diskTimeoutMs / 1000} s`,
       remedy: 'check the kernel log, and the storage server if it is a network disk',
     },
     abandonedStart: false,
@@ -25,7 +25,7 @@ export function withDiskTimeout(
   };
   let isHanging = false;
   return () => {
-    if (isHanging) return Promise.resolve(hanging);
+    if (isHanging) return Promise.resolve(hungResult);
     return new Promise((resolve, reject) => {
       let waitedMs = 0;
       let timer: unknown;
@@ -33,17 +33,17 @@ export function withDiskTimeout(
         const dueMs = clock.nowMs() + tickMs;
         timer = clock.setTimeout(() => {
           if (clock.nowMs() < dueMs + tickMs) waitedMs += tickMs;
-          isHanging = waitedMs >= patienceMs;
-          if (isHanging) resolve(hanging);
+          isHanging = waitedMs >= diskTimeoutMs;
+          if (isHanging) resolve(hungResult);
           else wait();
         }, tickMs);
       };
       wait();
-      const end = () => {
+      const cleanUp = () => {
         isHanging = false;
         clock.clearTimeout(timer);
       };
-      look().finally(end).then(resolve, reject);
+      check().finally(cleanUp).then(resolve, reject);
     });
   };
 }

@@ -1,11 +1,16 @@
 import { join } from 'node:path';
-import type { DataOwner, LogReach } from '../../machines/disk-facts.ts';
+import type { DataOwner, LogHighWaterMark } from '../../machines/disk-facts.ts';
 import { isSameMember } from '../../machines/lifecycle/older-copy.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { readOwner } from '../etcd/data-dir/wal-owner.ts';
 import type { Log } from '../log/create-log.ts';
-import { type MarkPlace, markPathOf, readMark, writeMark } from './machine-mark.ts';
+import {
+  type MarkerLocation,
+  markerPathOf,
+  readMachineMarker,
+  writeMachineMarker,
+} from './machine-mark.ts';
 import { isAtOrAbove, realPathOf } from './mounts.ts';
 
 type Settings = Pick<NodeConfig, 'requiredSize' | 'stateDir' | 'urls'>;
@@ -14,48 +19,48 @@ type Settings = Pick<NodeConfig, 'requiredSize' | 'stateDir' | 'urls'>;
  * Records, outside etcd's disk, which member this machine runs and how far its raft log has
  * advanced. This is how an older copy of the disk is detected (S2).
  */
-export class ReachMemory {
+export class LogPositionRecorder {
   readonly #config: Settings;
-  readonly #place: MarkPlace;
+  readonly #location: MarkerLocation;
   readonly #log: Pick<Log, 'warn'>;
   /** Why the last write of the marker failed, or null if it succeeded. */
-  #problem: string | null = null;
+  #lastError: string | null = null;
 
   constructor(
     config: Settings,
-    { place, log }: { readonly place: MarkPlace; readonly log: Pick<Log, 'warn'> },
+    { place, log }: { readonly place: MarkerLocation; readonly log: Pick<Log, 'warn'> },
   ) {
     this.#config = config;
-    this.#place = place;
+    this.#location = place;
     this.#log = log;
   }
 
   /**
    * Rejects if the marker cannot be written, and warns once, because nothing else would report it.
    */
-  async remember(reach: LogReach): Promise<void> {
+  async remember(reach: LogHighWaterMark): Promise<void> {
     try {
       const { requiredSize, urls } = this.#config;
       const peerUrl = urls.peerAdvertise;
-      await writeMark(this.#place, { peerUrl, reach: { requiredSize, ...reach } });
-      this.#problem = null;
+      await writeMachineMarker(this.#location, { peerUrl, reach: { requiredSize, ...reach } });
+      this.#lastError = null;
     } catch (error) {
-      const sentence =
+      const message =
         'cannot write the marker file, so e2d could not detect an outdated copy of this disk ' +
         `(S2): ${textOf(error)}`;
-      if (this.#problem === null) this.#log.warn({ rule: 'S2' }, `${sentence}.`);
-      this.#problem = sentence;
+      if (this.#lastError === null) this.#log.warn({ rule: 'S2' }, `${message}.`);
+      this.#lastError = message;
       throw error;
     }
   }
 
   /** Warnings for `e2d status`. */
   warnings(): readonly string[] {
-    return this.#problem === null ? [] : [this.#problem];
+    return this.#lastError === null ? [] : [this.#lastError];
   }
 
   async rememberMember(owner: DataOwner): Promise<void> {
-    const { reach = null } = (await readMark(this.#place).catch(() => null)) ?? {};
+    const { reach = null } = (await readMachineMarker(this.#location).catch(() => null)) ?? {};
     if (!isSameMember(reach, owner))
       await this.remember({ ...owner, index: 0 }).catch(() => undefined);
   }
@@ -66,13 +71,13 @@ export class ReachMemory {
    * (S22).
    */
   async hasRunOwnMember(): Promise<boolean> {
-    const { dataDir } = this.#place;
-    const path = await markPathOf(this.#place);
-    const copied = await Promise.all([dataDir, this.#config.stateDir].map(realPathOf));
+    const { dataDir } = this.#location;
+    const path = await markerPathOf(this.#location);
+    const copiedDirectories = await Promise.all([dataDir, this.#config.stateDir].map(realPathOf));
     if (path === null) return false;
     const realPath = await realPathOf(path);
-    if (copied.some((folder) => isAtOrAbove(folder, realPath))) return false;
+    if (copiedDirectories.some((directory) => isAtOrAbove(directory, realPath))) return false;
     const owner = await readOwner(join(dataDir, 'member', 'wal')).catch(() => null);
-    return isSameMember((await readMark(this.#place))?.reach ?? null, owner);
+    return isSameMember((await readMachineMarker(this.#location))?.reach ?? null, owner);
   }
 }

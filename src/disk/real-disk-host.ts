@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import type { HostSurvey } from '../../machines/disk-facts.ts';
-import { hasDeparted } from '../../machines/lifecycle/going-back.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
+import { hasLeftLineage } from '../../machines/lifecycle/going-back.ts';
 import type { Clock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
@@ -13,25 +13,25 @@ import { moveAside } from '../etcd/data-dir/move-aside.ts';
 import { readOwner } from '../etcd/data-dir/wal-owner.ts';
 import { hasLastEtcdEnded } from '../etcd/process/last-etcd-ended.ts';
 import type { Log } from '../log/create-log.ts';
-import type { ChosenEtcd } from '../member/chosen-etcd.ts';
+import type { EtcdSelector } from '../member/chosen-etcd.ts';
 import type { Host } from '../runtime/host.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { disputeFile } from './dispute-file.ts';
 import { withDuplicateMember } from './find-twin.ts';
-import type { MarkPlace } from './machine-mark.ts';
-import { rememberDisk } from './missing-disk.ts';
+import type { MarkerLocation } from './machine-mark.ts';
+import { recordDisk } from './missing-disk.ts';
 import { withDiskTimeout } from './patient-look.ts';
-import type { ReachMemory } from './reach-memory.ts';
-import { unseen } from './survey-disk.ts';
+import type { LogPositionRecorder } from './reach-memory.ts';
+import { unknownDataResult } from './survey-disk.ts';
 
 interface DiskHostParts {
   readonly clock: Clock;
   readonly log: Log;
   readonly endpoints: EndpointPool;
-  readonly chosen: Pick<ChosenEtcd, 'version' | 'last'>;
-  readonly markPlace: MarkPlace;
-  readonly memory: ReachMemory;
-  readonly surveyDisk: () => Promise<HostSurvey>;
+  readonly chosen: Pick<EtcdSelector, 'version' | 'last'>;
+  readonly markPlace: MarkerLocation;
+  readonly memory: LogPositionRecorder;
+  readonly surveyDisk: () => Promise<HostCheck>;
 }
 
 /** The part of the host that reads and writes the data directory and the state directory. */
@@ -45,7 +45,7 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
       await ensureDataDir(dataDir);
       await ensureDataDir(stateDir);
       // This lets a later start recognise an empty mount point.
-      await rememberDisk(markPlace).catch((error) =>
+      await recordDisk(markPlace).catch((error) =>
         log.warn({ rule: 'S1' }, `Cannot record which disk ${dataDir} is on: ${textOf(error)}.`),
       );
     },
@@ -54,7 +54,7 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
       await prepareFirstStart(identity, config);
       return writeIdentity(stateDir, identity);
     },
-    surveyData: withDiskTimeout(() => surveyHost(config, parts), { dataDir, clock }),
+    surveyData: withDiskTimeout(() => inspectHost(config, parts), { dataDir, clock }),
     async checkData(signal) {
       const { checkData } = await import('../etcd/data-dir/check-data.ts');
       return checkData(join(dataDir, 'member'), signal);
@@ -75,17 +75,17 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
   } satisfies Partial<Host>;
 }
 
-async function surveyHost(
+async function inspectHost(
   config: NodeConfig,
   { surveyDisk, endpoints, chosen }: DiskHostParts,
-): Promise<HostSurvey> {
+): Promise<HostCheck> {
   const survey = await withDuplicateMember(await surveyDisk(), config, endpoints);
   const { version } = chosen;
   if (version === null) return survey;
   try {
     return { ...survey, etcd: { version, last: await chosen.last() } };
   } catch (error) {
-    return unseen({ kind: 'unknown', problem: textOf(error) });
+    return unknownDataResult({ kind: 'unknown', problem: textOf(error) });
   }
 }
 
@@ -94,7 +94,7 @@ async function expireOldData(
   { clock, log }: DiskHostParts,
 ): Promise<void> {
   const identity = await readIdentity(stateDir);
-  if (identity !== null && hasDeparted(identity)) return;
+  if (identity !== null && hasLeftLineage(identity)) return;
   const ledger = join(stateDir, 'moved-aside.json');
   const options = { policy: defaultExpiryPolicy, now: clock.wallTime(), ledger };
   for (const { path, because } of await expireMovedAside(dataDir, options)) {

@@ -1,8 +1,8 @@
 import type { DataOwner } from '../../machines/disk-facts.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
 import {
-  nextReachProbe,
-  type ReachProbe,
+  type AbsenceProbe,
+  nextAbsenceProbe,
   runningAmong,
 } from '../../machines/lifecycle/absentees.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
@@ -13,7 +13,7 @@ import { type NodeResources, peersOf } from '../runtime/resources.ts';
  * Kept short, because an older copy of the disk goes undetected if it lacks only writes since the
  * last check.
  */
-const lookEveryMs = 1_000;
+const pollIntervalMs = 1_000;
 
 /** On a slow disk, etcd may have several syncs queued. */
 const readTimeoutMs = 10_000;
@@ -28,16 +28,16 @@ export async function rememberReach(
   signal: AbortSignal,
 ): Promise<never> {
   const { host, own, clock } = resources;
-  let known: ReachProbe = { index: 0, missing: [], without: servedWithout };
-  let told = '';
+  let known: AbsenceProbe = { index: 0, missing: [], without: servedWithout };
+  let lastWritten = '';
   for (;;) {
-    await pause(lookEveryMs, clock, signal);
+    await pause(pollIntervalMs, clock, signal);
     const voters = resources.voters.map(({ id, name, peerUrls }) => ({ id, name, peerUrls }));
     if (voters.length === 0) continue;
     try {
       const { memberId, clusterId, raftAppliedIndex: index } = await own.status({ signal });
-      known = nextReachProbe(
-        { index, voters, running: runningIn(resources, { memberId, clusterId }) },
+      known = nextAbsenceProbe(
+        { index, voters, running: runningVoters(resources, { memberId, clusterId }) },
         known,
       );
       const { lineage } = resources.belonging;
@@ -47,16 +47,16 @@ export async function rememberReach(
         index,
         voters,
         without: known.without,
-        requiredSize: Math.max(requiredSize, sizeWith(voters.length)),
+        requiredSize: Math.max(requiredSize, oddSizeFor(voters.length)),
         ...(lineage ? { lineage } : {}),
       };
-      const now = JSON.stringify(reach);
-      if (now === told) continue;
+      const serialized = JSON.stringify(reach);
+      if (serialized === lastWritten) continue;
       // A follower applies entries before they are on its disk, but serves a linearizable read only
       // once they are in its WAL. So this never records an index that a power failure could lose.
       await own.linearizableRead({ signal, timeoutMs: readTimeoutMs });
       await host.rememberReach(reach);
-      told = now;
+      lastWritten = serialized;
     } catch {
       // Other code monitors whether etcd responds and the disk is writable.
     }
@@ -67,13 +67,13 @@ export async function rememberReach(
  * S8: members that joined for a resize also have data, even if disks are lost before the resize
  * completes. Even sizes are only transitional.
  */
-function sizeWith(voters: number): number {
+function oddSizeFor(voters: number): number {
   return voters % 2 === 0 ? voters + 1 : voters;
 }
 
-function runningIn(resources: NodeResources, { memberId, clusterId }: DataOwner) {
-  const mates = peersOf(resources).filter(
+function runningVoters(resources: NodeResources, { memberId, clusterId }: DataOwner) {
+  const runningPeers = peersOf(resources).filter(
     (peer) => runsWithQuorum(peer) && peer.clusterId === clusterId,
   );
-  return runningAmong(resources.voters, memberId, mates);
+  return runningAmong(resources.voters, memberId, runningPeers);
 }

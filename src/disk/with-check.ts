@@ -10,15 +10,15 @@ import {
   takeWhile,
   timer,
 } from 'rxjs';
-import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { abortable$ } from '../etcd/probes/repeat-probe.ts';
 import type { ReadOnlyHost } from '../runtime/host.ts';
 
 const firstRetryMs = 1_000;
-const longestRetryMs = 60_000;
+const maxRetryMs = 60_000;
 
-type Progress = Pick<HostSurvey, 'check' | 'checkError'>;
+type Progress = Pick<HostCheck, 'check' | 'checkError'>;
 
 /**
  * Emits a survey at once. If the data is unreadable or etcd has rejected it, emits it again with a
@@ -26,20 +26,20 @@ type Progress = Pick<HostSurvey, 'check' | 'checkError'>;
  * A check that fails says nothing about the data (S1), so it is repeated until it succeeds.
  */
 export function withCheck$(
-  survey: HostSurvey,
+  survey: HostCheck,
   { host, scheduler }: { host: Pick<ReadOnlyHost, 'checkData'>; scheduler: SchedulerLike },
   isRejected: boolean,
-): Observable<HostSurvey> {
+): Observable<HostCheck> {
   const { kind } = survey.data;
   const checkData = host.checkData?.bind(host);
   const isNeeded = kind === 'unreadable' || (kind === 'readable' && isRejected);
   if (checkData === undefined || !isNeeded) return of(survey);
-  const pause$ = (failures: number) =>
-    timer(Math.min(firstRetryMs * 2 ** (failures - 1), longestRetryMs), scheduler);
+  const retryDelay$ = (failures: number) =>
+    timer(Math.min(firstRetryMs * 2 ** (failures - 1), maxRetryMs), scheduler);
   return abortable$(checkData).pipe(
     map((check): Progress => ({ check })),
     catchError((error) => of<Progress>({ check: 'failed', checkError: textOf(error) })),
-    repeat({ delay: pause$ }),
+    repeat({ delay: retryDelay$ }),
     takeWhile(({ check }) => check === 'failed', true),
     distinctUntilChanged((before, after) => before.checkError === after.checkError),
     startWith<Progress>({ check: 'pending' }),

@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Commit, Engine, Epoch, Outcome } from './engine.ts';
-import { Changed, E2dbError } from './errors.ts';
+import { E2dbError, StaleReadError } from './errors.ts';
 import type { Write } from './etcd.ts';
-import { jitter, retry } from './retry.ts';
+import { backOff, retry } from './retry.ts';
 import { RowStore } from './row-store.ts';
 import {
-  clearing,
+  deleteTableWrites,
   emptySchema,
+  parseSchema,
   type Schema,
   type StoredTable,
   sameTable,
-  schemaFrom,
 } from './schema.ts';
 import type { Secrets } from './secrets.ts';
 import { describeTable, type Table, tableOf } from './table.ts';
@@ -32,7 +32,7 @@ export class Catalogue {
   /** With `'none'`, encrypted values are marked as encrypted instead of decrypted. */
   readonly secrets: Secrets | 'none' | undefined;
   readonly #declared: ReadonlyMap<string, Table>;
-  readonly #patienceMs: number;
+  readonly #retryTimeoutMs: number;
   #schema = emptySchema;
   #revision = 0;
   #rows = new Map<string, RowStore>();
@@ -48,7 +48,7 @@ export class Catalogue {
     this.engine = engine;
     this.secrets = options.secrets;
     this.#declared = new Map(Object.entries(options.tables));
-    this.#patienceMs = options.patienceMs;
+    this.#retryTimeoutMs = options.patienceMs;
   }
 
   get schema(): Schema {
@@ -71,18 +71,18 @@ export class Catalogue {
     const rows = this.#rows.get(name);
     if (rows !== undefined) return rows;
     const stored = this.#schema.tables[name];
-    const problem =
+    const reason =
       stored === undefined
         ? 'was dropped'
         : `is at version ${stored.version}, which does not match this program's declaration`;
-    throw new E2dbError('schema', `The table ${name} ${problem}.`);
+    throw new E2dbError('schema', `The table ${name} ${reason}.`);
   }
 
   /** Reloads the schema. */
   async look(): Promise<void> {
     const { found } = await this.engine.read([{ key: this.key }]);
     const [pair] = found[0]?.pairs ?? [];
-    this.#take(schemaFrom(pair), pair?.modRevision ?? 0);
+    this.#setSchema(parseSchema(pair), pair?.modRevision ?? 0);
   }
 
   /**
@@ -93,12 +93,12 @@ export class Catalogue {
   commit(prepare: () => Commit): Promise<Outcome>;
   commit(prepare: () => Commit | undefined): Promise<Outcome | undefined>;
   commit(prepare: () => Commit | undefined): Promise<Outcome | undefined> {
-    return retry(this.#patienceMs, async () => {
+    return retry(this.#retryTimeoutMs, async () => {
       for (let attempt = 0; ; attempt += 1) {
         const commit = prepare();
         const outcome = commit && (await this.engine.commit(commit, this.check));
         if (outcome !== 'outdated') return outcome;
-        if (attempt > 0) await jitter(attempt);
+        if (attempt > 0) await backOff(attempt);
         await this.look();
       }
     });
@@ -114,7 +114,7 @@ export class Catalogue {
       const put = { put: this.key, value: JSON.stringify(written) };
       return { checks: [], writes: [...(change.writes ?? []), put] };
     });
-    if (outcome !== undefined && 'revision' in outcome) this.#take(written, outcome.revision);
+    if (outcome !== undefined && 'revision' in outcome) this.#setSchema(written, outcome.revision);
   }
 
   /** Call after an empty read. Throws if the table did not exist at that revision. */
@@ -129,7 +129,7 @@ export class Catalogue {
   async wasThere({ name, folder }: RowStore, revision: number): Promise<boolean> {
     // etcd treats revision 0 as the latest revision.
     const { found } = await this.engine.read([{ key: this.key, revision: Math.max(1, revision) }]);
-    return schemaFrom(found[0]?.pairs[0]).tables[name]?.folder === folder;
+    return parseSchema(found[0]?.pairs[0]).tables[name]?.folder === folder;
   }
 
   /** Returns a key prefix for a table that no table has used before. */
@@ -138,14 +138,14 @@ export class Catalogue {
   }
 
   /** Waits until the table is not being migrated. Cancels a migration whose client has died. */
-  async untilStill(name: string): Promise<void> {
+  async waitForMigration(name: string): Promise<void> {
     const startedAt = performance.now();
     while (this.#schema.tables[name]?.moving !== undefined) {
-      if (performance.now() - startedAt > this.#patienceMs) {
-        const sentence = `The table ${name} is being migrated.`;
-        throw new E2dbError('migrating', `${sentence} Try again later.`);
+      if (performance.now() - startedAt > this.#retryTimeoutMs) {
+        const message = `The table ${name} is being migrated.`;
+        throw new E2dbError('migrating', `${message} Try again later.`);
       }
-      if (!(await this.isMoverAlive(name))) await this.callOff(name);
+      if (!(await this.isMigratorAlive(name))) await this.callOff(name);
       else await pause(100);
       await this.look();
     }
@@ -154,16 +154,16 @@ export class Catalogue {
   /** Throws if the table's key prefix has changed. */
   expect(rows: RowStore): void {
     if (this.rowsOf(rows.name) === rows) return;
-    throw new Changed(`The table ${rows.name} was dropped and created again.`);
+    throw new StaleReadError(`The table ${rows.name} was dropped and created again.`);
   }
 
   /** Returns the key that exists while the client that migrates the table is alive. */
-  moverKey(name: string): string {
+  migratorKey(name: string): string {
     return `${this.engine.root}moving/${name}`;
   }
 
-  async isMoverAlive(name: string): Promise<boolean> {
-    const { found } = await this.engine.read([{ key: this.moverKey(name), only: 'keys' }]);
+  async isMigratorAlive(name: string): Promise<boolean> {
+    const { found } = await this.engine.read([{ key: this.migratorKey(name), only: 'keys' }]);
     return found[0]?.pairs.length === 1;
   }
 
@@ -173,7 +173,7 @@ export class Catalogue {
       const { moving, ...table } = schema.tables[name] ?? { moving: undefined };
       if (moving === undefined) return { schema };
       const tables = { ...schema.tables, [name]: table as StoredTable };
-      const writes = clearing(this.engine.root, moving.folder);
+      const writes = deleteTableWrites(this.engine.root, moving.folder);
       return { schema: { ...schema, tables }, writes };
     });
   }
@@ -184,52 +184,54 @@ export class Catalogue {
   }
 
   /** Loads the lookup key, and creates it if there is none. */
-  async prepareLookups(): Promise<void> {
+  async loadLookupKey(): Promise<void> {
     const { secrets } = this;
     if (secrets === undefined || secrets === 'none') return;
-    const place = [this.engine.root, 'lookups'];
+    const context = [this.engine.root, 'lookups'];
     if (this.#schema.lookupKey === undefined) {
-      const made = secrets.seal(randomBytes(32), place);
-      await this.change((schema) => ({ schema: { lookupKey: made, ...schema } }));
+      const sealedKey = secrets.seal(randomBytes(32), context);
+      await this.change((schema) => ({ schema: { lookupKey: sealedKey, ...schema } }));
     }
     const { lookupKey } = this.#schema;
-    if (lookupKey !== undefined) secrets.useLookupKey(secrets.open(lookupKey, place));
+    if (lookupKey !== undefined) secrets.useLookupKey(secrets.open(lookupKey, context));
   }
 
   /** Re-encrypts the lookup key with the current encryption key. Its value does not change. */
-  async sealLookupsAnew(): Promise<void> {
+  async reencryptLookupKey(): Promise<void> {
     const { secrets } = this;
-    const place = [this.engine.root, 'lookups'];
+    const context = [this.engine.root, 'lookups'];
     if (secrets === undefined || secrets === 'none') return;
     await this.change((schema) => {
       const { lookupKey: old } = schema;
       if (old === undefined) return { schema };
-      return { schema: { ...schema, lookupKey: secrets.seal(secrets.open(old, place), place) } };
+      return {
+        schema: { ...schema, lookupKey: secrets.seal(secrets.open(old, context), context) },
+      };
     });
   }
 
-  #take(schema: Schema, revision: number): void {
+  #setSchema(schema: Schema, revision: number): void {
     this.#schema = schema;
     this.#revision = revision;
-    const known = this.#rows;
+    const previousStores = this.#rows;
     this.#rows = new Map();
     for (const [name, table] of this.#declared) {
       const stored = schema.tables[name];
       if (stored === undefined || !sameTable(stored, describeTable(table))) continue;
-      const rows = known.get(name);
-      const isThere = rows?.folder === stored.folder;
-      this.#rows.set(name, isThere ? rows : this.placeOf(name, table, stored.folder));
+      const rows = previousStores.get(name);
+      const isUnchanged = rows?.folder === stored.folder;
+      this.#rows.set(name, isUnchanged ? rows : this.placeOf(name, table, stored.folder));
     }
   }
 }
 
 /** Returns a catalogue of all tables in etcd, built from the stored schema alone. */
-export async function catalogueOfAll(
+export async function loadFullCatalogue(
   engine: Engine,
   options: { readonly secrets: Secrets | 'none' | undefined; readonly patienceMs: number },
 ): Promise<Catalogue> {
   const { found } = await engine.read([{ key: `${engine.root}schema` }]);
-  const stored = Object.entries(schemaFrom(found[0]?.pairs[0]).tables);
+  const stored = Object.entries(parseSchema(found[0]?.pairs[0]).tables);
   const tables = Object.fromEntries(stored.map(([name, table]) => [name, tableOf(table)]));
   const catalogue = new Catalogue(engine, { ...options, tables });
   await catalogue.look();

@@ -15,7 +15,7 @@ import type { AnyRow } from './columns.ts';
 import type { Engine } from './engine.ts';
 import { E2dbError } from './errors.ts';
 import type { Event } from './etcd.ts';
-import { afterAll } from './keys.ts';
+import { maxKeyByte } from './keys.ts';
 import { isTransient } from './retry.ts';
 import type { RowStore } from './row-store.ts';
 
@@ -33,7 +33,7 @@ export type Change<Row> =
     };
 
 /** What is watched, and how to reload it. */
-export interface Watched {
+export interface WatchTarget {
   readonly engine: Engine;
   readonly rows: RowStore;
   readonly passes: (row: AnyRow) => boolean;
@@ -43,10 +43,10 @@ export interface Watched {
 }
 
 type Changes = readonly Change<AnyRow>[];
-type ToChanges = (steps: readonly Step[]) => Changes;
+type ToChanges = (transitions: readonly RowTransition[]) => Changes;
 
 /** A row before and after a change. Undefined means that the row did not exist. */
-interface Step {
+interface RowTransition {
   readonly revision: number;
   readonly before: AnyRow | undefined;
   readonly now: AnyRow | undefined;
@@ -56,88 +56,97 @@ interface Step {
  * Emits changes in batches of one or more revisions. A transaction is never split. `since` is the
  * first revision to emit, because the caller may have missed some of its changes.
  */
-export function changesOf(watched: Watched, since: number | undefined): Observable<Changes> {
-  const { engine, rows, passes } = watched;
-  const toChanges: ToChanges = (steps) => steps.flatMap((step) => changeOf(step, passes));
-  const again = (from: number) =>
-    defer(() => watched.wasThere(from)).pipe(
+export function watchChanges(target: WatchTarget, since: number | undefined): Observable<Changes> {
+  const { engine, rows, passes } = target;
+  const toChanges: ToChanges = (transitions) =>
+    transitions.flatMap((transition) => changeOf(transition, passes));
+  const resumeFrom = (from: number) =>
+    defer(() => target.wasThere(from)).pipe(
       retryTransient(),
       concatMap((wasThere) =>
-        wasThere ? follow(engine, rows, from).pipe(map(toChanges)) : fromNow(watched, toChanges),
+        wasThere
+          ? watchTable(engine, rows, from).pipe(map(toChanges))
+          : snapshotThenWatch(target, toChanges),
       ),
     );
-  const changes = since === undefined ? fromNow(watched, toChanges) : again(since);
+  const changes = since === undefined ? snapshotThenWatch(target, toChanges) : resumeFrom(since);
   return changes.pipe(
     filter((some) => some.length > 0),
-    catchError((problem) => {
-      const isForgotten = problem instanceof E2dbError && problem.code === 'compacted';
-      return isForgotten ? changesOf(watched, undefined) : throwError(() => problem);
+    catchError((error) => {
+      const isCompacted = error instanceof E2dbError && error.code === 'compacted';
+      return isCompacted ? watchChanges(target, undefined) : throwError(() => error);
     }),
   );
 }
 
-function changeOf({ revision, before, now }: Step, passes: Watched['passes']): Changes {
-  const wasMeant = before !== undefined && passes(before);
+function changeOf(
+  { revision, before, now }: RowTransition,
+  passes: WatchTarget['passes'],
+): Changes {
+  const matchedBefore = before !== undefined && passes(before);
   if (now !== undefined && passes(now)) {
-    return [{ type: wasMeant ? 'changed' : 'added', row: now, revision }];
+    return [{ type: matchedBefore ? 'changed' : 'added', row: now, revision }];
   }
-  return wasMeant ? [{ type: 'removed', row: before, revision }] : [];
+  return matchedBefore ? [{ type: 'removed', row: before, revision }] : [];
 }
 
 /** One watch on a table, shared by all current subscribers. */
-class Feed {
-  readonly #steps: Observable<readonly Step[]>;
+class SharedWatch {
+  readonly #transitions: Observable<readonly RowTransition[]>;
   /** The revision after which the watch starts, when the first subscriber arrives. */
   #since = 0;
 
-  constructor({ engine, rows }: Watched) {
-    this.#steps = defer(() => follow(engine, rows, this.#since + 1)).pipe(share());
+  constructor({ engine, rows }: WatchTarget) {
+    this.#transitions = defer(() => watchTable(engine, rows, this.#since + 1)).pipe(share());
   }
 
   /** `since` must be a revision that etcd has reached. */
-  from(since: number): Observable<readonly Step[]> {
+  from(since: number): Observable<readonly RowTransition[]> {
     this.#since = since;
-    return this.#steps;
+    return this.#transitions;
   }
 }
 
-const feeds = new WeakMap<RowStore, Feed>();
+const sharedWatches = new WeakMap<RowStore, SharedWatch>();
 
-function feedOf(watched: Watched): Feed {
-  const feed = feeds.get(watched.rows) ?? new Feed(watched);
-  feeds.set(watched.rows, feed);
+function getSharedWatch(target: WatchTarget): SharedWatch {
+  const feed = sharedWatches.get(target.rows) ?? new SharedWatch(target);
+  sharedWatches.set(target.rows, feed);
   return feed;
 }
 
 /** Emits the current rows, and then every later change. */
-function fromNow(watched: Watched, toChanges: ToChanges): Observable<Changes> {
-  return defer(() => watched.engine.recentRevision()).pipe(
+function snapshotThenWatch(target: WatchTarget, toChanges: ToChanges): Observable<Changes> {
+  return defer(() => target.engine.recentRevision()).pipe(
     retryTransient(),
     concatMap((recent) => {
-      const early: (readonly Step[])[] = [];
+      const buffered: (readonly RowTransition[])[] = [];
       let since: number | undefined;
-      const laterThan = (steps: readonly Step[], last: number) =>
-        steps.filter(({ revision }) => revision > last);
+      const laterThan = (transitions: readonly RowTransition[], last: number) =>
+        transitions.filter(({ revision }) => revision > last);
       return new Observable<Changes>((subscriber) => {
-        const pass = (steps: readonly Step[]) => subscriber.next(toChanges(steps));
+        const emit = (transitions: readonly RowTransition[]) =>
+          subscriber.next(toChanges(transitions));
         // Subscribe to the feed first, so that no change is lost between it and the snapshot.
-        const feed = feedOf(watched)
+        const feed = getSharedWatch(target)
           .from(recent)
           .subscribe({
-            next: (steps) =>
-              since === undefined ? early.push(steps) : pass(laterThan(steps, since)),
-            error: (problem) => subscriber.error(problem),
+            next: (transitions) =>
+              since === undefined
+                ? buffered.push(transitions)
+                : emit(laterThan(transitions, since)),
+            error: (error) => subscriber.error(error),
             complete: () => subscriber.complete(),
           });
-        const reset = defer(watched.snapshot).pipe(retryTransient());
+        const reset = defer(target.snapshot).pipe(retryTransient());
         return feed.add(
           reset.subscribe({
             next(change) {
               since = change.revision;
               subscriber.next([change]);
-              for (const steps of early.splice(0)) pass(laterThan(steps, since));
+              for (const transitions of buffered.splice(0)) emit(laterThan(transitions, since));
             },
-            error: (problem) => subscriber.error(problem),
+            error: (error) => subscriber.error(error),
           }),
         );
       });
@@ -146,20 +155,24 @@ function fromNow(watched: Watched, toChanges: ToChanges): Observable<Changes> {
 }
 
 /** Watches a table, and resumes from the last revision after a reconnect. */
-function follow(engine: Engine, rows: RowStore, first: number): Observable<readonly Step[]> {
-  const range = { key: rows.rows, to: rows.rows + afterAll + afterAll };
+function watchTable(
+  engine: Engine,
+  rows: RowStore,
+  first: number,
+): Observable<readonly RowTransition[]> {
+  const range = { key: rows.rows, to: rows.rows + maxKeyByte + maxKeyByte };
   let next = first;
   return defer(() => engine.store.watch(range, next)).pipe(
     tap((events) => {
       next = (events.at(-1)?.now.modRevision ?? next - 1) + 1;
     }),
     retryTransient(),
-    map((events) => events.map((event) => stepOf(rows, event))),
+    map((events) => events.map((event) => toRowTransition(rows, event))),
   );
 }
 
-function stepOf(rows: RowStore, { deleted, created, now, before }: Event): Step {
-  if (now.key === rows.rows + afterAll) {
+function toRowTransition(rows: RowStore, { deleted, created, now, before }: Event): RowTransition {
+  if (now.key === rows.rows + maxKeyByte) {
     throw new E2dbError(
       'schema',
       `The table ${rows.name} was dropped or migrated to another version.`,
@@ -178,8 +191,8 @@ function stepOf(rows: RowStore, { deleted, created, now, before }: Event): Step 
 function retryTransient<T>() {
   return retry<T>({
     resetOnSuccess: true,
-    delay(problem, count) {
-      if (!isTransient(problem)) return throwError(() => problem);
+    delay(error, count) {
+      if (!isTransient(error)) return throwError(() => error);
       return timer(Math.min(1_000, 20 * 2 ** count));
     },
   });

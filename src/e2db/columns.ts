@@ -25,13 +25,13 @@ interface Traits {
 }
 
 /** Properties of a column that are tracked in its type. */
-type Mark = 'primary' | 'indexed' | 'encrypted' | 'unordered';
+type ColumnFlag = 'primary' | 'indexed' | 'encrypted' | 'unordered';
 
 /**
  * A column of a table. `Value` is the type in a row, and `Given` is the type that an insert
  * accepts. Each method returns a new column.
  */
-export class Column<Value = unknown, Given = unknown, Marks extends Mark = Mark> {
+export class Column<Value = unknown, Given = unknown, Marks extends ColumnFlag = ColumnFlag> {
   /** Only used for type inference. It is never set. */
   declare readonly types: readonly [Value, Given, Marks];
   /** How values are validated and stored. */
@@ -76,9 +76,9 @@ export class Column<Value = unknown, Given = unknown, Marks extends Mark = Mark>
   }
 }
 
-type Plain<Value, Marks extends Mark = never> = Column<Value, Value, Marks>;
+type Plain<Value, Marks extends ColumnFlag = never> = Column<Value, Value, Marks>;
 /** JSON has no `undefined`. Use an optional column for that. */
-type Present = NonNullable<unknown> | null;
+type JsonPresentValue = NonNullable<unknown> | null;
 
 /** A string. Strings sort by Unicode code point. */
 export const text = (): Plain<string> => new Column(textKind);
@@ -95,7 +95,7 @@ export const date = (): Plain<Date> => new Column(dateKind);
 /** Bytes, as a `Uint8Array`. */
 export const bytes = (): Plain<Uint8Array> => new Column(bytesKind);
 /** Any JSON value. An optional schema, such as one from Zod, types and validates it. */
-export const json = <Value extends Present = Present>(
+export const json = <Value extends JsonPresentValue = JsonPresentValue>(
   schema?: StandardSchema<Value>,
 ): Plain<Value, 'unordered'> => new Column(jsonKind(schema));
 
@@ -106,18 +106,18 @@ export const serial = (): Column<number, number | undefined, 'primary'> =>
 /** Columns by name. */
 export type Columns = { readonly [name: string]: Column };
 
-type Flat<Type> = { [Name in keyof Type]: Type[Name] } & {};
-type Loose<Type> = {
+type Flatten<Type> = { [Name in keyof Type]: Type[Name] } & {};
+type OptionalIfUndefined<Type> = {
   [Name in keyof Type as undefined extends Type[Name] ? never : Name]: Type[Name];
 } & { [Name in keyof Type as undefined extends Type[Name] ? Name : never]?: Type[Name] };
 
 /** The type of a row with these columns. */
-export type RowOf<C extends Columns> = Flat<
-  Loose<{ readonly [Name in keyof C]: C[Name]['types'][0] }>
+export type RowOf<C extends Columns> = Flatten<
+  OptionalIfUndefined<{ readonly [Name in keyof C]: C[Name]['types'][0] }>
 >;
 /** The type that an insert accepts. Columns with a default can be omitted. */
-export type NewRowOf<C extends Columns> = Flat<
-  Loose<{ readonly [Name in keyof C]: C[Name]['types'][1] }>
+export type NewRowOf<C extends Columns> = Flatten<
+  OptionalIfUndefined<{ readonly [Name in keyof C]: C[Name]['types'][1] }>
 >;
 /** The type of the primary key. */
 export type KeyOf<C extends Columns> = {
@@ -136,7 +136,7 @@ type Fields = { readonly [name: string]: Column<unknown, unknown, 'unordered'> }
 
 /** A nested object. */
 export function object<C extends Fields>(fields: C): Plain<RowOf<C>, 'unordered'> {
-  for (const field of Object.values(fields)) rejectNestedMarks(field);
+  for (const field of Object.values(fields)) rejectNestedFlags(field);
   return new Column(objectKind(fields));
 }
 
@@ -144,18 +144,18 @@ export function object<C extends Fields>(fields: C): Plain<RowOf<C>, 'unordered'
 export function list<Value>(
   of: Column<Value, Value, 'unordered'>,
 ): Plain<readonly Value[], 'unordered'> {
-  rejectNestedMarks(of);
+  rejectNestedFlags(of);
   return new Column(listKind(of));
 }
 
 /** A mark on a nested field would have no effect, so a secret would be stored unencrypted. */
-function rejectNestedMarks({ traits }: Column): void {
-  const marks = ['encrypted', 'primary', 'unique', 'indexed'] as const;
-  const mark = marks.find((one) => traits[one]);
-  if (mark === undefined) return;
+function rejectNestedFlags({ traits }: Column): void {
+  const flags = ['encrypted', 'primary', 'unique', 'indexed'] as const;
+  const flag = flags.find((one) => traits[one]);
+  if (flag === undefined) return;
   throw new E2dbError(
     'refused',
-    `A field inside an object or list cannot be ${mark}. Set this on a top-level column.`,
+    `A field inside an object or list cannot be ${flag}. Set this on a top-level column.`,
   );
 }
 
@@ -164,7 +164,7 @@ export function objectKind(fields: Columns): Kind {
     name: 'object',
     wants: `an object of ${Object.keys(fields).join(', ')}`,
     inner: fields,
-    accepts: (value) => typeof value === 'object' && value !== null && fits(fields, value),
+    accepts: (value) => typeof value === 'object' && value !== null && matchesFields(fields, value),
     toJson: (value: object) => rowToJson(fields, value),
     fromJson: (json) => rowFromJson(fields, json),
   };
@@ -188,12 +188,15 @@ export function listKind(of: Column): Kind {
 /** A row whose columns are not known at compile time. */
 export type AnyRow = { readonly [name: string]: unknown };
 
-function fits(fields: Columns, value: object): boolean {
-  const isKnown = Object.keys(value).every((name) => Object.hasOwn(fields, name));
-  return isKnown && Object.entries(fields).every(([name, field]) => isFit(field, value, name));
+function matchesFields(fields: Columns, value: object): boolean {
+  const hasOnlyKnownFields = Object.keys(value).every((name) => Object.hasOwn(fields, name));
+  return (
+    hasOnlyKnownFields &&
+    Object.entries(fields).every(([name, field]) => isValidField(field, value, name))
+  );
 }
 
-function isFit({ kind, traits }: Column, row: object, name: string): boolean {
+function isValidField({ kind, traits }: Column, row: object, name: string): boolean {
   const value = (row as AnyRow)[name];
   return value === undefined ? traits.optional === true : kind.accepts(value);
 }
@@ -221,25 +224,25 @@ function rowFromJson(fields: Columns, json: unknown): AnyRow | undefined {
 }
 
 /** Validates the input of an insert and returns the complete row. Throws `invalid`. */
-export function completed(
+export function validateRow(
   table: string,
   columns: Columns,
-  given: object,
+  input: object,
   mode: 'with defaults' | 'without defaults' = 'with defaults',
 ): AnyRow {
   const row: Record<string, unknown> = {};
-  const unknown = Object.keys(given).find((name) => !Object.hasOwn(columns, name));
+  const unknown = Object.keys(input).find((name) => !Object.hasOwn(columns, name));
   if (unknown !== undefined) {
     throw new E2dbError('invalid', `The table ${table} has no column ${unknown}.`);
   }
   for (const [name, column] of Object.entries(columns)) {
-    const own = (given as AnyRow)[name];
-    const isLeft = own === undefined && mode === 'with defaults';
-    const value = isLeft ? column.traits.fallback?.() : own;
+    const provided = (input as AnyRow)[name];
+    const isOmitted = provided === undefined && mode === 'with defaults';
+    const value = isOmitted ? column.traits.fallback?.() : provided;
     if (value !== undefined) row[name] = value;
-    if (isFit(column, row, name)) continue;
-    const problem = value === undefined ? 'is missing' : `must be ${column.kind.wants}`;
-    throw new E2dbError('invalid', `${table}.${name} ${problem}.`);
+    if (isValidField(column, row, name)) continue;
+    const reason = value === undefined ? 'is missing' : `must be ${column.kind.wants}`;
+    throw new E2dbError('invalid', `${table}.${name} ${reason}.`);
   }
   return row;
 }

@@ -1,22 +1,22 @@
 import type { IOptions } from 'etcd3';
-import { Catalogue, catalogueOfAll } from './catalogue.ts';
+import { Catalogue, loadFullCatalogue } from './catalogue.ts';
 import type { Columns } from './columns.ts';
 import { Engine } from './engine.ts';
-import { Changed, E2dbError } from './errors.ts';
+import { E2dbError, StaleReadError } from './errors.ts';
 import type { Check } from './etcd.ts';
 import { Lease } from './lease.ts';
-import { type LockOptions, takeLock } from './lock.ts';
+import { acquireLock, type LockOptions } from './lock.ts';
 import { reconcile } from './migrate.ts';
 import { inTxnBatches, type Scope } from './query.ts';
-import { jitter } from './retry.ts';
+import { backOff } from './retry.ts';
 import type { RowStore } from './row-store.ts';
-import { clearing } from './schema.ts';
+import { deleteTableWrites } from './schema.ts';
 import { type EncryptionKeys, Secrets } from './secrets.ts';
 import { Counter, type Sequence } from './sequence.ts';
-import { defaultPatienceMs, defaultTimeoutMs, openStore, type Store } from './store.ts';
+import { defaultRetryTimeoutMs, defaultTimeoutMs, openStore, type Store } from './store.ts';
 import { isName, type Table } from './table.ts';
 import { TableHandle } from './table-handle.ts';
-import { Unit } from './unit.ts';
+import { UnitOfWork } from './unit.ts';
 
 /** Tables by name. */
 export type Tables = { readonly [name: string]: Table };
@@ -59,14 +59,14 @@ export interface Held<T extends Tables> {
 export class DatabaseItself<T extends Tables> {
   readonly #catalogue: Catalogue;
   readonly #tables: T;
-  readonly #patienceMs: number;
+  readonly #retryTimeoutMs: number;
   readonly #sequences = new Map<string, Counter>();
 
   constructor(catalogue: Catalogue, tables: T, patienceMs: number) {
     this.#catalogue = catalogue;
     this.#tables = tables;
-    this.#patienceMs = patienceMs;
-    const reader = () => new Unit(catalogue, false);
+    this.#retryTimeoutMs = patienceMs;
+    const reader = () => new UnitOfWork(catalogue, false);
     Object.assign(this, this.#handles({ catalogue, reader, write: (work) => this.#write(work) }));
   }
 
@@ -75,7 +75,7 @@ export class DatabaseItself<T extends Tables> {
    * `work` runs again. It must therefore have no side effects outside the tables that it is given.
    */
   async tx<Result>(work: (tables: Handles<T>) => Promise<Result>): Promise<Result> {
-    return this.#write((unit) => work(this.#within(unit)));
+    return this.#write((unit) => work(this.#handlesInTransaction(unit)));
   }
 
   /** Runs `work` while holding the cluster-wide lock with this name. */
@@ -84,9 +84,10 @@ export class DatabaseItself<T extends Tables> {
     work: (held: Held<T>) => Promise<Result>,
     options: LockOptions = {},
   ): Promise<Result> {
-    const { lease, check } = await takeLock(this.#catalogue, checked(name), options);
+    const { lease, check } = await acquireLock(this.#catalogue, validateName(name), options);
     try {
-      const tx: Held<T>['tx'] = (part) => this.#write((unit) => part(this.#within(unit)), [check]);
+      const tx: Held<T>['tx'] = (txWork) =>
+        this.#write((unit) => txWork(this.#handlesInTransaction(unit)), [check]);
       return await work({ signal: lease.signal, tx });
     } finally {
       await lease.end();
@@ -100,7 +101,7 @@ export class DatabaseItself<T extends Tables> {
 
   /** Returns the cluster-wide sequence with this name. */
   sequence(name: string): Sequence {
-    return this.#sequence(`own/${checked(name)}`);
+    return this.#sequence(`own/${validateName(name)}`);
   }
 
   /** Deletes a table and all its rows. */
@@ -108,9 +109,11 @@ export class DatabaseItself<T extends Tables> {
     const { engine } = this.#catalogue;
     await this.#catalogue.change((schema) => {
       const { [name]: dropped, ...tables } = schema.tables;
-      const folders = [dropped?.folder, dropped?.moving?.folder].filter((one) => one !== undefined);
+      const prefixes = [dropped?.folder, dropped?.moving?.folder].filter(
+        (one) => one !== undefined,
+      );
       const numbers = { delete: `${engine.root}sequence/table/${name}` };
-      const writes = folders.flatMap((folder) => clearing(engine.root, folder));
+      const writes = prefixes.flatMap((folder) => deleteTableWrites(engine.root, folder));
       return { schema: { ...schema, tables }, writes: [...writes, numbers] };
     });
     this.#sequences.delete(`table/${name}`);
@@ -121,14 +124,14 @@ export class DatabaseItself<T extends Tables> {
    * programs. Returns the number of re-encrypted rows. The old keys are not needed afterwards.
    */
   async encryptAnew(): Promise<number> {
-    await this.#catalogue.sealLookupsAnew();
+    await this.#catalogue.reencryptLookupKey();
     const { engine, secrets } = this.#catalogue;
-    const patienceMs = this.#patienceMs;
-    const all = await catalogueOfAll(engine, { secrets, patienceMs });
-    const everything = new DatabaseItself(all, {}, patienceMs);
+    const patienceMs = this.#retryTimeoutMs;
+    const all = await loadFullCatalogue(engine, { secrets, patienceMs });
+    const fullDatabase = new DatabaseItself(all, {}, patienceMs);
     let count = 0;
     for (const name of Object.keys(all.schema.tables)) {
-      count += await everything.#encryptRows(all.rowsOf(name));
+      count += await fullDatabase.#encryptRows(all.rowsOf(name));
     }
     return count;
   }
@@ -143,16 +146,16 @@ export class DatabaseItself<T extends Tables> {
     let count = 0;
     for (let key = rows.rows; ; ) {
       const page = { key, to: `${rows.rows}\xff`, limit: 50 };
-      const { pairs } = await new Unit(this.#catalogue, false).range(rows, page);
+      const { pairs } = await new UnitOfWork(this.#catalogue, false).range(rows, page);
       const last = pairs.at(-1);
       if (last === undefined) return count;
       const old = pairs.filter((pair) => rows.needsOldKey(pair)).map((pair) => pair.key);
-      const done = await inTxnBatches(rows, old, (some) =>
+      const done = await inTxnBatches(rows, old, (batch) =>
         this.#write(async (unit) => {
-          for (const stored of await unit.rowsAt(rows, some)) {
+          for (const stored of await unit.rowsAt(rows, batch)) {
             if (stored !== undefined) unit.replace(rows, stored, stored.row);
           }
-          return some;
+          return batch;
         }),
       );
       count += done.length;
@@ -160,7 +163,7 @@ export class DatabaseItself<T extends Tables> {
     }
   }
 
-  #within(unit: Unit): Handles<T> {
+  #handlesInTransaction(unit: UnitOfWork): Handles<T> {
     const write: Scope['write'] = (work) => work(unit);
     return this.#handles({ catalogue: this.#catalogue, reader: () => unit, write });
   }
@@ -179,36 +182,39 @@ export class DatabaseItself<T extends Tables> {
     return known;
   }
 
-  async #write<R>(work: (unit: Unit) => Promise<R>, holds: readonly Check[] = []): Promise<R> {
+  async #write<R>(
+    work: (unit: UnitOfWork) => Promise<R>,
+    lockChecks: readonly Check[] = [],
+  ): Promise<R> {
     const startedAt = performance.now();
     for (let attempt = 0; ; attempt += 1) {
-      const unit = new Unit(this.#catalogue, true, holds);
+      const unit = new UnitOfWork(this.#catalogue, true, lockChecks);
       try {
         const result = await work(unit);
         await unit.commit();
         return result;
-      } catch (problem) {
-        const isOver = performance.now() - startedAt > this.#patienceMs;
-        if (isOver && problem instanceof Changed) throw conflict(attempt + 1, problem);
-        if (isOver || !isPassing(problem)) throw problem;
-        await jitter(attempt);
+      } catch (error) {
+        const isTimedOut = performance.now() - startedAt > this.#retryTimeoutMs;
+        if (isTimedOut && error instanceof StaleReadError) throw conflictError(attempt + 1, error);
+        if (isTimedOut || !isRetryable(error)) throw error;
+        await backOff(attempt);
       }
     }
   }
 }
 
 /** Checks whether the work was not applied and may succeed on a retry. */
-function isPassing(problem: unknown): boolean {
-  if (problem instanceof Changed) return true;
-  return problem instanceof E2dbError && ['unavailable', 'compacted'].includes(problem.code);
+function isRetryable(error: unknown): boolean {
+  if (error instanceof StaleReadError) return true;
+  return error instanceof E2dbError && ['unavailable', 'compacted'].includes(error.code);
 }
 
-function conflict(attempts: number, cause: unknown): E2dbError {
-  const sentence = `The transaction conflicted with concurrent writes ${attempts} times.`;
-  return new E2dbError('conflict', `${sentence} Nothing was written.`, cause);
+function conflictError(attempts: number, cause: unknown): E2dbError {
+  const message = `The transaction conflicted with concurrent writes ${attempts} times.`;
+  return new E2dbError('conflict', `${message} Nothing was written.`, cause);
 }
 
-function checked(name: string): string {
+function validateName(name: string): string {
   if (isName(name)) return name;
   throw new E2dbError(
     'refused',
@@ -218,44 +224,44 @@ function checked(name: string): string {
 
 /** Connects to etcd, and creates or migrates the declared tables. */
 export async function open<const T extends Tables>(options: OpenOptions<T>): Promise<Database<T>> {
-  const { etcd, patienceMs = defaultPatienceMs } = options;
+  const { etcd, patienceMs = defaultRetryTimeoutMs } = options;
   const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(etcd, patienceMs);
-  return openOn(openStore(etcd, timeoutMs), options);
+  return openWithStore(openStore(etcd, timeoutMs), options);
 }
 
 /** Like `open`, but on an existing store. Closes the store if opening fails. */
-export async function openOn<const T extends Tables>(
+export async function openWithStore<const T extends Tables>(
   store: Store,
   options: Omit<OpenOptions<T>, 'etcd'>,
 ): Promise<Database<T>> {
-  const { tables, encryption, patienceMs = defaultPatienceMs } = options;
+  const { tables, encryption, patienceMs = defaultRetryTimeoutMs } = options;
   try {
-    const engine = new Engine(store, `/e2db/${checked(options.namespace)}/`, patienceMs);
+    const engine = new Engine(store, `/e2db/${validateName(options.namespace)}/`, patienceMs);
     const secrets = encryption && new Secrets(encryption);
     const catalogue = new Catalogue(engine, { tables, secrets, patienceMs });
-    for (const [name, table] of Object.entries(tables)) refuseTable(name, table, secrets);
+    for (const [name, table] of Object.entries(tables)) validateTable(name, table, secrets);
     await catalogue.look();
-    await catalogue.prepareLookups();
+    await catalogue.loadLookupKey();
     await reconcile(catalogue, tables);
     return new DatabaseItself(catalogue, tables, patienceMs) as Database<T>;
-  } catch (problem) {
+  } catch (error) {
     store.close();
-    throw problem;
+    throw error;
   }
 }
 
-function refuseTable(name: string, { columns }: Table, secrets: Secrets | undefined): void {
-  if (checked(name) in DatabaseItself.prototype) {
+function validateTable(name: string, { columns }: Table, secrets: Secrets | undefined): void {
+  if (validateName(name) in DatabaseItself.prototype) {
     throw new E2dbError(
       'refused',
       `A table cannot be named ${name}, because the database has a method with that name.`,
     );
   }
-  const hidden = Object.keys(columns).find((column) => columns[column]?.traits.encrypted);
-  if (hidden !== undefined && secrets === undefined) {
+  const encryptedColumn = Object.keys(columns).find((column) => columns[column]?.traits.encrypted);
+  if (encryptedColumn !== undefined && secrets === undefined) {
     throw new E2dbError(
       'encryption',
-      `${name}.${hidden} is encrypted, but no encryption keys were provided.`,
+      `${name}.${encryptedColumn} is encrypted, but no encryption keys were provided.`,
     );
   }
 }

@@ -2,12 +2,12 @@ import { randomUUID } from 'node:crypto';
 import { filter, firstValueFrom, mergeMap, timeout } from 'rxjs';
 import { E2dbError, hasCode } from './errors.ts';
 import {
-  type Answer,
   type Check,
   isOverQuota,
-  type Pair,
+  type KeyValuePair,
   type Read,
   type Request,
+  type TxnResponse,
   type Write,
 } from './etcd.ts';
 import { retryIdempotent } from './retry.ts';
@@ -17,15 +17,15 @@ import type { Store } from './store.ts';
 
 /** etcd's default limits. */
 export const maxTxnOperations = 128;
-const mostBytes = 1.5 * 1024 * 1024;
+const maxTxnBytes = 1.5 * 1024 * 1024;
 /** The encoding overhead of each operation, in addition to its keys and values. */
-const bytesAround = 24;
+const operationOverheadBytes = 24;
 
 /** The longest delay of a Node.js timer. A longer one fires immediately. */
-export const longestTimerMs = 2 ** 31 - 1;
+export const maxTimerMs = 2 ** 31 - 1;
 
 /** After this long without a response, etcd may have compacted the last revision seen. */
-const freshMs = 30_000;
+const revisionMaxAgeMs = 30_000;
 
 /** A check on a key that rarely changes and may not exist. */
 export type Epoch = Extract<Check, { readonly at: number }>;
@@ -47,7 +47,7 @@ export type Outcome =
 /** A failed check, and the key that made it fail. */
 export interface Failure {
   readonly check: Check;
-  readonly found: Pair | undefined;
+  readonly found: KeyValuePair | undefined;
 }
 
 /**
@@ -60,9 +60,9 @@ export class Engine {
   readonly root: string;
   readonly patienceMs: number;
   /** Makes the IDs of this client's commits unique. */
-  readonly #name = randomUUID();
+  readonly #clientId = randomUUID();
   #commitCount = 0;
-  #seen = { revision: 0, atMs: Number.NEGATIVE_INFINITY };
+  #lastRevision = { revision: 0, atMs: Number.NEGATIVE_INFINITY };
 
   constructor(store: Store, root: string, patienceMs: number) {
     this.store = store;
@@ -72,11 +72,12 @@ export class Engine {
 
   /** Returns a revision that etcd reached recently. */
   async recentRevision(): Promise<number> {
-    if (performance.now() - this.#seen.atMs > freshMs) await this.read([{ key: this.#commits }]);
-    return this.#seen.revision;
+    if (performance.now() - this.#lastRevision.atMs > revisionMaxAgeMs)
+      await this.read([{ key: this.#commitsKey }]);
+    return this.#lastRevision.revision;
   }
 
-  async read(reads: readonly Read[]): Promise<Answer> {
+  async read(reads: readonly Read[]): Promise<TxnResponse> {
     return this.#send({ checks: [], success: reads });
   }
 
@@ -92,89 +93,97 @@ export class Engine {
   async commit({ checks, writes }: Commit, epoch: Epoch): Promise<Outcome | 'outdated'> {
     const before = await this.recentRevision();
     this.#commitCount += 1;
-    const id = `${this.#name}.${this.#commitCount}`;
+    const id = `${this.#clientId}.${this.#commitCount}`;
     const request = {
       checks: [epoch, ...checks],
-      success: [...writes, { put: this.#commits, value: id }],
+      success: [...writes, { put: this.#commitsKey, value: id }],
     };
     assertWithinTxnLimits(request);
     try {
-      const answer = await this.store.transact(request);
-      this.#saw(answer);
-      if (answer.held) return { revision: answer.revision };
-      return this.#failuresOf(request.checks, answer.revision);
+      const response = await this.store.transact(request);
+      this.#recordRevision(response);
+      if (response.held) return { revision: response.revision };
+      return this.#findFailedChecks(request.checks, response.revision);
     } catch (problem) {
       if (!hasCode(problem, 'outcome-unknown') && !isOverQuota(problem)) throw problem;
-      return this.#settle({ id, epoch, before, problem });
+      return this.#resolveUnknownOutcome({ id, epoch, before, problem });
     }
   }
 
   /** Finds the failed checks by reading at the revision at which they failed. */
-  async #failuresOf(checks: readonly Check[], revision: number): Promise<Outcome | 'outdated'> {
-    const { found } = await this.read(checks.map((check) => ({ ...reading(check), revision })));
+  async #findFailedChecks(
+    checks: readonly Check[],
+    revision: number,
+  ): Promise<Outcome | 'outdated'> {
+    const { found } = await this.read(
+      checks.map((check) => ({ ...readForCheck(check), revision })),
+    );
     const all = checks.map((check, at): Failure => ({ check, found: found[at]?.pairs[0] }));
-    const [epoch, ...failed] = all.map((one) => (holds(one) ? null : one));
+    const [epoch, ...failed] = all.map((one) => (checkPasses(one) ? null : one));
     if (epoch !== null) return 'outdated';
     return { failed: failed.filter((one) => one !== null), failedAt: revision };
   }
 
-  get #commits(): string {
+  get #commitsKey(): string {
     return `${this.root}commits`;
   }
 
-  #saw({ revision }: Answer): void {
-    this.#seen = { revision: Math.max(revision, this.#seen.revision), atMs: performance.now() };
+  #recordRevision({ revision }: TxnResponse): void {
+    this.#lastRevision = {
+      revision: Math.max(revision, this.#lastRevision.revision),
+      atMs: performance.now(),
+    };
   }
 
-  async #send(request: Request): Promise<Answer> {
-    const answer = await this.resend(() => this.store.transact(request));
-    this.#saw(answer);
-    return answer;
+  async #send(request: Request): Promise<TxnResponse> {
+    const response = await this.resend(() => this.store.transact(request));
+    this.#recordRevision(response);
+    return response;
   }
 
   /**
    * Ends the commit's epoch, so that the commit can no longer be applied. Then checks whether it
    * already was.
    */
-  async #settle(lost: {
+  async #resolveUnknownOutcome(unresolved: {
     readonly id: string;
     readonly epoch: Epoch;
     readonly before: number;
     readonly problem: E2dbError;
   }): Promise<Outcome> {
     // A commit that etcd has answered cannot arrive later, so the epoch can stay.
-    const isAnswered = isOverQuota(lost.problem);
+    const isAnswered = isOverQuota(unresolved.problem);
     try {
-      const { key, at } = lost.epoch;
+      const { key, at } = unresolved.epoch;
       const end = at === 0 ? { put: key, value: JSON.stringify(emptySchema) } : { touch: key };
-      const commits = { key: this.#commits };
+      const commits = { key: this.#commitsKey };
       const request = isAnswered
         ? { checks: [], success: [commits] }
-        : { checks: [lost.epoch], success: [commits, end], failure: [commits] };
+        : { checks: [unresolved.epoch], success: [commits, end], failure: [commits] };
       const last = (await this.#send(request)).found[0]?.pairs[0];
-      const isLast = last?.value.toString() === lost.id;
+      const isLast = last?.value.toString() === unresolved.id;
       const revision = isLast
         ? last.modRevision
-        : await this.#revisionOf(lost.id, lost.before, last?.modRevision ?? 0);
+        : await this.#findCommitRevision(unresolved.id, unresolved.before, last?.modRevision ?? 0);
       if (revision !== undefined) return { revision };
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
-      const message = `e2db cannot tell whether a transaction was applied. Check the data before you repeat it. The request failed (${lost.problem.message}), and so did the lookup (${reason}).`;
+      const message = `e2db cannot tell whether a transaction was applied. Check the data before you repeat it. The request failed (${unresolved.problem.message}), and so did the lookup (${reason}).`;
       throw new E2dbError('outcome-unknown', message, cause);
     }
-    if (isAnswered) throw lost.problem;
-    const message = `The transaction was not applied: ${lost.problem.message}`;
-    throw new E2dbError('unavailable', message, lost.problem);
+    if (isAnswered) throw unresolved.problem;
+    const message = `The transaction was not applied: ${unresolved.problem.message}`;
+    throw new E2dbError('unavailable', message, unresolved.problem);
   }
 
   /** Searches for a commit in the revisions after `after`, up to and including `last`. */
-  async #revisionOf(id: string, after: number, last: number): Promise<number | undefined> {
+  async #findCommitRevision(id: string, after: number, last: number): Promise<number | undefined> {
     if (last <= after) return undefined;
-    const range = { key: this.#commits, to: endOf(this.#commits) };
+    const range = { key: this.#commitsKey, to: endOf(this.#commitsKey) };
     const changes = this.store.watch(range, after + 1).pipe(
       mergeMap((events) => events),
       filter(({ now }) => now.value.toString() === id || now.modRevision >= last),
-      timeout(Math.min(this.patienceMs, longestTimerMs)),
+      timeout(Math.min(this.patienceMs, maxTimerMs)),
     );
     const { now } = await this.resend(() => firstValueFrom(changes));
     return now.value.toString() === id ? now.modRevision : undefined;
@@ -192,13 +201,13 @@ function assertWithinTxnLimits({ checks, success: writes }: Request): void {
     );
   }
   const bytes = [...checks.map(({ key }) => key.length * 2), ...writes.map(sizeOf)].reduce(
-    (sum, one) => sum + one + bytesAround,
+    (sum, one) => sum + one + operationOverheadBytes,
     0,
   );
-  if (bytes > mostBytes) {
+  if (bytes > maxTxnBytes) {
     throw new E2dbError(
       'too-large',
-      `The transaction has ${bytes} bytes, but etcd allows at most ${mostBytes}.`,
+      `The transaction has ${bytes} bytes, but etcd allows at most ${maxTxnBytes}.`,
     );
   }
 }
@@ -208,12 +217,12 @@ function sizeOf(write: Read | Write): number {
 }
 
 /** Returns the read that shows whether a check passes. */
-function reading(check: Check): Read {
+function readForCheck(check: Check): Read {
   if ('at' in check) return { key: check.key, only: 'keys' };
   const { key, to, notAfter: changedAfter } = check;
   return { key, to, changedAfter, only: 'keys', limit: 1 };
 }
 
-function holds({ check, found }: Failure): boolean {
+function checkPasses({ check, found }: Failure): boolean {
   return 'at' in check ? (found?.modRevision ?? 0) === check.at : found === undefined;
 }

@@ -47,14 +47,14 @@ export class E2dbError extends Error {
 }
 
 export function hasCode<Code extends E2dbErrorCode>(
-  problem: unknown,
+  error: unknown,
   code: Code,
-): problem is E2dbError & { readonly code: Code } {
-  return problem instanceof E2dbError && problem.code === code;
+): error is E2dbError & { readonly code: Code } {
+  return error instanceof E2dbError && error.code === code;
 }
 
 /** Data that a transaction read has changed, so the transaction must run again. */
-export class Changed extends E2dbError {
+export class StaleReadError extends E2dbError {
   constructor(message: string) {
     super('conflict', message);
   }

@@ -5,7 +5,7 @@ import { withoutIpServerName } from './ip-server-name.ts';
 import { fromBytes, toBytes } from './keys.ts';
 
 /** An etcd key and its value. */
-export interface Pair {
+export interface KeyValuePair {
   readonly key: string;
   readonly value: Buffer;
   readonly modRevision: number;
@@ -45,17 +45,17 @@ export interface Request {
 }
 
 /** The result of a read. */
-export interface Found {
-  readonly pairs: readonly Pair[];
+export interface RangeResult {
+  readonly pairs: readonly KeyValuePair[];
   /** The number of keys in the range, regardless of the limit. */
   readonly count: number;
 }
 
-export interface Answer {
+export interface TxnResponse {
   readonly held: boolean;
   /** The revision in the response. If the transaction wrote, this is the revision of its writes. */
   readonly revision: number;
-  readonly found: readonly Found[];
+  readonly found: readonly RangeResult[];
 }
 
 /** A change to a key. A deleted key has no value. */
@@ -63,8 +63,8 @@ export interface Event {
   readonly deleted: boolean;
   /** The key did not exist before. */
   readonly created: boolean;
-  readonly now: Pair;
-  readonly before: Pair | undefined;
+  readonly now: KeyValuePair;
+  readonly before: KeyValuePair | undefined;
 }
 
 const grpcOptions = {
@@ -80,26 +80,30 @@ const grpcOptions = {
 /** Makes a member without a leader reject requests and close streams, instead of blocking. */
 const requireLeader: Interceptor = (options, next) =>
   new InterceptingCall(next(options), {
-    start(metadata, listener, go) {
+    start(metadata, listener, proceed) {
       metadata.set('hasleader', 'true');
-      go(metadata, listener);
+      proceed(metadata, listener);
     },
   });
 
 /** Returns a client for one member. etcd3's retries are off, as they could apply a write twice. */
-export function dial(url: string, given: IOptions, timeoutMs: number): Etcd3 {
-  const once = { execute: async <T>(call: (context: never) => T) => call(undefined as never) };
-  const { defaultCallOptions: defaults = {} } = given;
+export function dial(url: string, clientOptions: IOptions, timeoutMs: number): Etcd3 {
+  const noRetry = { execute: async <T>(call: (context: never) => T) => call(undefined as never) };
+  const { defaultCallOptions: defaults = {} } = clientOptions;
   const client = new Etcd3({
-    ...given,
+    ...clientOptions,
     hosts: url,
     defaultCallOptions(context) {
-      const own = typeof defaults === 'function' ? defaults(context) : defaults;
+      const callOptions = typeof defaults === 'function' ? defaults(context) : defaults;
       const deadline = context.isStream ? {} : { deadline: Date.now() + timeoutMs };
-      return { ...deadline, ...own, interceptors: [requireLeader, ...(own.interceptors ?? [])] };
+      return {
+        ...deadline,
+        ...callOptions,
+        interceptors: [requireLeader, ...(callOptions.interceptors ?? [])],
+      };
     },
-    grpcOptions: { ...grpcOptions, ...given.grpcOptions },
-    faultHandling: { host: () => once as never, global: once as never },
+    grpcOptions: { ...grpcOptions, ...clientOptions.grpcOptions },
+    faultHandling: { host: () => noRetry as never, global: noRetry as never },
   });
   return withoutIpServerName(client);
 }
@@ -139,18 +143,18 @@ interface WirePair {
   readonly lease: string;
 }
 
-export function pairFromWire({ key, value, mod_revision, lease }: WirePair): Pair {
+export function pairFromWire({ key, value, mod_revision, lease }: WirePair): KeyValuePair {
   return { key: fromBytes(key), value, modRevision: Number(mod_revision), lease };
 }
 
-export function foundFromWire({
+export function rangeResultFromWire({
   response_range: range,
-}: Pick<IResponseOp, 'response_range'>): Found {
+}: Pick<IResponseOp, 'response_range'>): RangeResult {
   return { pairs: range?.kvs.map(pairFromWire) ?? [], count: Number(range?.count ?? 0) };
 }
 
 /** Errors after which etcd has applied nothing, and which a retry would repeat. */
-const refusals: readonly (readonly [RegExp, 'too-large' | 'compacted' | 'etcd'])[] = [
+const permanentErrors: readonly (readonly [RegExp, 'too-large' | 'compacted' | 'etcd'])[] = [
   [/too many operations|request is too large|larger than max/i, 'too-large'],
   [/revision has been compacted|is a future revision/i, 'compacted'],
   [/permission denied|invalid auth token|user name is empty|authentication failed/i, 'etcd'],
@@ -163,12 +167,12 @@ const neverProposed =
   /No connection established|channel closed before|client was already closed|etcdserver: no leader/i;
 
 /** etcd also reports this for a transaction that it has applied, if that one reached the quota. */
-export function isOverQuota(problem: unknown): problem is E2dbError & { code: 'etcd' } {
-  return hasCode(problem, 'etcd') && problem.message.includes('database space exceeded');
+export function isOverQuota(error: unknown): error is E2dbError & { code: 'etcd' } {
+  return hasCode(error, 'etcd') && error.message.includes('database space exceeded');
 }
 
-export function isLeaseGone(problem: unknown): boolean {
-  return hasCode(problem, 'etcd') && problem.message.includes('lease not found');
+export function isLeaseGone(error: unknown): boolean {
+  return hasCode(error, 'etcd') && error.message.includes('lease not found');
 }
 
 /**
@@ -177,14 +181,15 @@ export function isLeaseGone(problem: unknown): boolean {
  */
 export function toE2dbError(thrown: unknown): E2dbError {
   if (thrown instanceof E2dbError) return thrown;
-  const said = thrown instanceof Error ? thrown.message : String(thrown);
-  const words = said.replace(/^(?:\w+: )?\d+ [A-Z_]+: /, '').slice(0, 500);
-  const [, code] = refusals.find(([sentence]) => sentence.test(said)) ?? [];
-  if (code !== undefined) return new E2dbError(code, `etcd rejected the request: ${words}`, thrown);
-  const unsent = neverProposed.test(said);
+  const rawMessage = thrown instanceof Error ? thrown.message : String(thrown);
+  const detail = rawMessage.replace(/^(?:\w+: )?\d+ [A-Z_]+: /, '').slice(0, 500);
+  const [, code] = permanentErrors.find(([pattern]) => pattern.test(rawMessage)) ?? [];
+  if (code !== undefined)
+    return new E2dbError(code, `etcd rejected the request: ${detail}`, thrown);
+  const unsent = neverProposed.test(rawMessage);
   return new E2dbError(
     unsent ? 'unavailable' : 'outcome-unknown',
-    unsent ? `etcd is unreachable: ${words}` : `etcd did not answer: ${words}`,
+    unsent ? `etcd is unreachable: ${detail}` : `etcd did not answer: ${detail}`,
     thrown,
   );
 }

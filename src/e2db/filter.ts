@@ -1,7 +1,7 @@
 import type { AnyRow, Columns } from './columns.ts';
 import { E2dbError } from './errors.ts';
-import { absentPart, escaped, keyPart } from './keys.ts';
-import { textOfJson } from './kinds.ts';
+import { absentPart, escapeKeyText, keyPart } from './keys.ts';
+import { canonicalJson } from './kinds.ts';
 
 type Comparison = 'equal' | 'below' | 'atMost' | 'above' | 'atLeast' | 'startsWith' | 'oneOf';
 
@@ -116,45 +116,48 @@ export function termsOf(filter: object): {
 }
 
 /** Compiles a filter into a predicate on rows. */
-export function passes(columns: Columns, filter: object): (row: AnyRow) => boolean {
+export function compileFilter(columns: Columns, filter: object): (row: AnyRow) => boolean {
   if (filter instanceof Combination) {
-    const parts = filter.filters.map((part) => passes(columns, part));
+    const parts = filter.filters.map((part) => compileFilter(columns, part));
     if (filter.kind === 'and') return (row) => parts.every((part) => part(row));
     if (filter.kind === 'or') return (row) => parts.some((part) => part(row));
     return (row) => !parts.some((part) => part(row));
   }
-  const tests = termsOf(filter).terms.map((term) => testOf(columns, term));
+  const tests = termsOf(filter).terms.map((term) => compileTerm(columns, term));
   return (row) => tests.every((test) => test(row));
 }
 
-function testOf(columns: Columns, { column: name, condition }: Term): (row: AnyRow) => boolean {
+function compileTerm(
+  columns: Columns,
+  { column: name, condition }: Term,
+): (row: AnyRow) => boolean {
   const column = Object.hasOwn(columns, name) ? columns[name] : undefined;
   if (column === undefined) throw new E2dbError('invalid', `There is no column ${name}.`);
   const { kind, traits } = column;
-  const { value: wanted } = condition;
-  const isByValue = ['equal', 'oneOf', 'matches'].includes(condition.kind);
+  const { value: expected } = condition;
+  const needsNoOrder = ['equal', 'oneOf', 'matches'].includes(condition.kind);
   const check = (value: unknown) => {
-    if (kind.accepts(value) || (value === undefined && isByValue)) return;
+    if (kind.accepts(value) || (value === undefined && needsNoOrder)) return;
     throw new E2dbError('invalid', `The filter value for ${name} must be ${kind.wants}.`);
   };
-  if (!isByValue && traits.encrypted) {
+  if (!needsNoOrder && traits.encrypted) {
     throw new E2dbError('refused', `${name} is encrypted, so it supports only equality filters.`);
   }
   if (condition.kind === 'matches') {
-    const expression = new RegExp(wanted as RegExp);
+    const expression = new RegExp(expected as RegExp);
     expression.lastIndex = 0;
-    return (row) => typeof row[name] === 'string' && isFound(expression, row[name]);
+    return (row) => typeof row[name] === 'string' && matchesRegExp(expression, row[name]);
   }
-  const partOf = (value: unknown) => {
+  const toKeyPart = (value: unknown) => {
     if (value === undefined) return absentPart;
-    return keyPart(kind.toKey?.(value as never) ?? textOfJson(kind.toJson(value as never)));
+    return keyPart(kind.toKey?.(value as never) ?? canonicalJson(kind.toJson(value as never)));
   };
   if (condition.kind === 'oneOf') {
-    for (const one of wanted as readonly unknown[]) check(one);
-    const parts = new Set((wanted as readonly unknown[]).map(partOf));
-    return (row) => parts.has(partOf(row[name]));
+    for (const one of expected as readonly unknown[]) check(one);
+    const parts = new Set((expected as readonly unknown[]).map(toKeyPart));
+    return (row) => parts.has(toKeyPart(row[name]));
   }
-  check(wanted);
+  check(expected);
   if (condition.kind !== 'equal' && kind.toKey === undefined) {
     throw new E2dbError(
       'refused',
@@ -162,25 +165,26 @@ function testOf(columns: Columns, { column: name, condition }: Term): (row: AnyR
     );
   }
   const compare = comparisons[condition.kind];
-  const part = condition.kind === 'startsWith' ? escaped(wanted as string) : partOf(wanted);
+  const part =
+    condition.kind === 'startsWith' ? escapeKeyText(expected as string) : toKeyPart(expected);
   return (row) => {
-    const own = partOf(row[name]);
-    return (own !== absentPart || condition.kind === 'equal') && compare(own, part);
+    const actual = toKeyPart(row[name]);
+    return (actual !== absentPart || condition.kind === 'equal') && compare(actual, part);
   };
 }
 
-function isFound(expression: RegExp, text: string): boolean {
+function matchesRegExp(expression: RegExp, text: string): boolean {
   expression.lastIndex = 0;
   return expression.test(text);
 }
 
-type Compare = (own: string, wanted: string) => boolean;
+type Compare = (actual: string, expected: string) => boolean;
 
 const comparisons: Readonly<Record<Exclude<Comparison, 'oneOf'>, Compare>> = {
-  equal: (own, wanted) => own === wanted,
-  below: (own, wanted) => own < wanted,
-  atMost: (own, wanted) => own <= wanted,
-  above: (own, wanted) => own > wanted,
-  atLeast: (own, wanted) => own >= wanted,
-  startsWith: (own, wanted) => own.startsWith(wanted),
+  equal: (actual, expected) => actual === expected,
+  below: (actual, expected) => actual < expected,
+  atMost: (actual, expected) => actual <= expected,
+  above: (actual, expected) => actual > expected,
+  atLeast: (actual, expected) => actual >= expected,
+  startsWith: (actual, expected) => actual.startsWith(expected),
 };

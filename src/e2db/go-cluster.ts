@@ -1,7 +1,7 @@
 import type { IOptions } from 'etcd3';
 import { E2dbError } from './errors.ts';
 import { retryIdempotent } from './retry.ts';
-import { defaultPatienceMs, openStore } from './store.ts';
+import { defaultRetryTimeoutMs, openStore } from './store.ts';
 
 /** The cluster record that the original Go e2d stores under `/_e2d`. */
 export interface GoCluster {
@@ -9,7 +9,7 @@ export interface GoCluster {
   readonly requiredClusterSize: number;
 }
 
-const place = '/_e2d/Cluster/1';
+const recordKey = '/_e2d/Cluster/1';
 
 /** Reads the Go e2d's cluster record. Returns undefined if the Go e2d never ran on this etcd. */
 export async function readGoCluster(
@@ -17,8 +17,8 @@ export async function readGoCluster(
 ): Promise<GoCluster | undefined> {
   const store = openStore(etcd, 5_000);
   try {
-    const { found } = await retryIdempotent(defaultPatienceMs, () =>
-      store.transact({ checks: [], success: [{ key: place }] }),
+    const { found } = await retryIdempotent(defaultRetryTimeoutMs, () =>
+      store.transact({ checks: [], success: [{ key: recordKey }] }),
     );
     const value = found[0]?.pairs[0]?.value;
     return value && decodeGoCluster(value);
@@ -33,27 +33,31 @@ export async function readGoCluster(
  */
 export function decodeGoCluster(bytes: Buffer): GoCluster {
   try {
-    const all = new Gob(bytes);
+    const all = new GobReader(bytes);
     while (!all.isAtEnd) {
-      const message = new Gob(all.take(all.unsigned()));
+      const message = new GobReader(all.take(all.unsigned()));
       if (message.signed() < 0) continue;
-      return rowFrom(message);
+      return decodeRow(message);
     }
   } catch (cause) {
-    throw new E2dbError('damaged', `${place} is not in the format of the original Go e2d.`, cause);
+    throw new E2dbError(
+      'damaged',
+      `${recordKey} is not in the format of the original Go e2d.`,
+      cause,
+    );
   }
-  throw new E2dbError('damaged', `${place} contains no row.`);
+  throw new E2dbError('damaged', `${recordKey} contains no row.`);
 }
 
 /** The fields are `ID`, `Created` and `RequiredClusterSize`, in order. Zero values are omitted. */
-function rowFrom(message: Gob): GoCluster {
+function decodeRow(message: GobReader): GoCluster {
   let created = new Date(0);
   let requiredClusterSize = 0;
   for (let field = 0; ; ) {
-    const distance = message.unsigned();
-    if (distance === 0) return { created, requiredClusterSize };
-    field += distance;
-    if (field === 2) created = timeFrom(message.take(message.unsigned()));
+    const fieldDelta = message.unsigned();
+    if (fieldDelta === 0) return { created, requiredClusterSize };
+    field += fieldDelta;
+    if (field === 2) created = decodeTime(message.take(message.unsigned()));
     else if (field === 3) requiredClusterSize = message.signed();
     else message.signed();
   }
@@ -62,27 +66,27 @@ function rowFrom(message: Gob): GoCluster {
 /** Seconds from the year 1, which is Go's epoch, to 1970. */
 const secondsBefore1970 = 62_135_596_800n;
 
-function timeFrom(bytes: Buffer): Date {
+function decodeTime(bytes: Buffer): Date {
   const seconds = bytes.readBigInt64BE(1) - secondsBefore1970;
   return new Date(Number(seconds) * 1_000 + Math.floor(bytes.readInt32BE(9) / 1e6));
 }
 
-class Gob {
+class GobReader {
   readonly #bytes: Buffer;
-  #at = 0;
+  #offset = 0;
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
   }
 
   get isAtEnd(): boolean {
-    return this.#at >= this.#bytes.length;
+    return this.#offset >= this.#bytes.length;
   }
 
   take(length: number): Buffer {
-    const taken = this.#bytes.subarray(this.#at, this.#at + length);
+    const taken = this.#bytes.subarray(this.#offset, this.#offset + length);
     if (taken.length < length) throw new RangeError('the value is truncated');
-    this.#at += length;
+    this.#offset += length;
     return taken;
   }
 

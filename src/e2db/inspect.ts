@@ -1,5 +1,5 @@
 import type { IOptions } from 'etcd3';
-import { catalogueOfAll } from './catalogue.ts';
+import { loadFullCatalogue } from './catalogue.ts';
 import type { AnyRow, Columns } from './columns.ts';
 import { Engine } from './engine.ts';
 import { E2dbError } from './errors.ts';
@@ -7,12 +7,12 @@ import { Query, type Scope } from './query.ts';
 import { retryIdempotent } from './retry.ts';
 import { openStore, type Store } from './store.ts';
 import type { Table } from './table.ts';
-import { Unit } from './unit.ts';
+import { UnitOfWork } from './unit.ts';
 
 const root = '/e2db/';
 
 /** A table as stored in etcd, read without the declaring program. */
-export interface FoundTable {
+export interface InspectedTable {
   readonly namespace: string;
   readonly name: string;
   readonly table: Table<Columns>;
@@ -23,11 +23,11 @@ export interface FoundTable {
 /** Reads what applications store in etcd, using the stored schemas. */
 export class Inspector {
   readonly #store: Store;
-  readonly #patienceMs: number;
+  readonly #retryTimeoutMs: number;
 
   constructor(etcd: string | IOptions, patienceMs = 5_000) {
     this.#store = openStore(etcd, patienceMs);
-    this.#patienceMs = patienceMs;
+    this.#retryTimeoutMs = patienceMs;
   }
 
   /** Returns all namespaces, sorted by name. */
@@ -35,10 +35,10 @@ export class Inspector {
     const found: string[] = [];
     for (let key = root; ; ) {
       const read = { key, to: `${root}\xff`, limit: 1, only: 'keys' as const };
-      const answer = await retryIdempotent(this.#patienceMs, () =>
+      const response = await retryIdempotent(this.#retryTimeoutMs, () =>
         this.#store.transact({ checks: [], success: [read] }),
       );
-      const name = answer.found[0]?.pairs[0]?.key.slice(root.length).split('/')[0];
+      const name = response.found[0]?.pairs[0]?.key.slice(root.length).split('/')[0];
       if (name === undefined) return found;
       found.push(name);
       key = `${root}${name}/\xff`;
@@ -46,13 +46,13 @@ export class Inspector {
   }
 
   /** Returns the tables of a namespace, sorted by name. */
-  async tables(namespace: string): Promise<readonly FoundTable[]> {
-    const engine = new Engine(this.#store, `${root}${namespace}/`, this.#patienceMs);
-    const patienceMs = this.#patienceMs;
-    const catalogue = await catalogueOfAll(engine, { secrets: 'none', patienceMs });
+  async tables(namespace: string): Promise<readonly InspectedTable[]> {
+    const engine = new Engine(this.#store, `${root}${namespace}/`, this.#retryTimeoutMs);
+    const patienceMs = this.#retryTimeoutMs;
+    const catalogue = await loadFullCatalogue(engine, { secrets: 'none', patienceMs });
     const scope: Scope = {
       catalogue,
-      reader: () => new Unit(catalogue, false),
+      reader: () => new UnitOfWork(catalogue, false),
       write: () => Promise.reject(new E2dbError('refused', 'This connection is read-only.')),
     };
     return Object.keys(catalogue.schema.tables)

@@ -1,4 +1,4 @@
-import { numberText, wholeNumberText } from './keys.ts';
+import { sortableFloat, sortableInteger } from './keys.ts';
 
 /** A JSON value. */
 export type Json =
@@ -24,24 +24,24 @@ export interface Kind {
   readonly inner?: { readonly [name: string]: unknown };
 }
 
-const same = <T extends Json>(value: T): T => value;
+const identity = <T extends Json>(value: T): T => value;
 const ifAccepted =
   (accepts: (value: unknown) => boolean) =>
   (json: unknown): unknown =>
     accepts(json) ? json : undefined;
 
-function plain(name: string, wants: string, accepts: Kind['accepts']) {
-  return { name, wants, accepts, toJson: same, fromJson: ifAccepted(accepts) };
+function primitiveKind(name: string, wants: string, accepts: Kind['accepts']) {
+  return { name, wants, accepts, toJson: identity, fromJson: ifAccepted(accepts) };
 }
 
 /** The maximum number of digits of an integer that still sorts correctly in a key. */
-const mostDigits = 250;
+const maxDigits = 250;
 const latestDate = Date.UTC(9999, 11, 31, 23, 59, 59, 999);
 const earliestDate = Date.parse('0000-01-01T00:00:00.000Z');
 
 export const textKind: Kind = {
   // A lone surrogate would be stored as a different character.
-  ...plain('text', 'a string', (value) => typeof value === 'string' && isWellFormed(value)),
+  ...primitiveKind('text', 'a string', (value) => typeof value === 'string' && isWellFormed(value)),
   fromJson: (json) => (typeof json === 'string' ? json : undefined),
   toKey: (value: string) => value,
 };
@@ -52,29 +52,29 @@ function isWellFormed(text: string): boolean {
 }
 
 export const integerKind: Kind = {
-  ...plain('integer', 'an integer below 2^53', Number.isSafeInteger),
+  ...primitiveKind('integer', 'an integer below 2^53', Number.isSafeInteger),
   toJson: (value: number) => value + 0,
-  toKey: (value: number) => wholeNumberText(value),
+  toKey: (value: number) => sortableInteger(value),
 };
 
 export const numberKind: Kind = {
-  ...plain('number', 'a finite number', Number.isFinite),
-  toKey: (value: number) => numberText(value),
+  ...primitiveKind('number', 'a finite number', Number.isFinite),
+  toKey: (value: number) => sortableFloat(value),
 };
 
 export const booleanKind: Kind = {
-  ...plain('boolean', 'true or false', (value) => typeof value === 'boolean'),
+  ...primitiveKind('boolean', 'true or false', (value) => typeof value === 'boolean'),
   toKey: (value: boolean) => String(value),
 };
 
 export const bigintKind: Kind = {
   name: 'bigint',
-  wants: `a bigint of at most ${mostDigits} digits`,
-  accepts: (value) => typeof value === 'bigint' && String(value).length <= mostDigits,
+  wants: `a bigint of at most ${maxDigits} digits`,
+  accepts: (value) => typeof value === 'bigint' && String(value).length <= maxDigits,
   toJson: (value: bigint) => String(value),
   fromJson: (json) =>
     typeof json === 'string' && /^-?\d{1,250}$/.test(json) ? BigInt(json) : undefined,
-  toKey: (value: bigint) => wholeNumberText(value),
+  toKey: (value: bigint) => sortableInteger(value),
 };
 
 export const dateKind: Kind = {
@@ -116,7 +116,7 @@ export function isJson(value: unknown): value is Json {
 }
 
 /** Serializes JSON so that equal values give the same string, regardless of property order. */
-export function textOfJson(json: Json): string {
+export function canonicalJson(json: Json): string {
   return JSON.stringify(json, (_, value) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
     return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
@@ -137,5 +137,5 @@ export function jsonKind(schema?: StandardSchema<unknown>): Kind {
     const result = schema?.['~standard'].validate(value);
     return result === undefined || !(Object(result) as { issues?: unknown }).issues;
   };
-  return plain('json', 'a JSON value that matches its schema', accepts);
+  return primitiveKind('json', 'a JSON value that matches its schema', accepts);
 }

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Engine, longestTimerMs } from './engine.ts';
+import { type Engine, maxTimerMs } from './engine.ts';
 
 /**
  * An etcd lease that this program keeps alive. Rows written with it are deleted when `end` is
@@ -10,14 +10,14 @@ export class Lease {
   readonly id: string;
   readonly #engine: Engine;
   readonly #ttlMs: number;
-  readonly #lost = new AbortController();
-  readonly #ended = new AbortController();
+  readonly #lostController = new AbortController();
+  readonly #endedController = new AbortController();
   #expiry: NodeJS.Timeout | undefined;
 
   private constructor(engine: Engine, id: string, seconds: number) {
     this.#engine = engine;
     this.id = id;
-    this.#ttlMs = Math.min(seconds * 1_000, longestTimerMs);
+    this.#ttlMs = Math.min(seconds * 1_000, maxTimerMs);
   }
 
   /** Asks etcd for a lease, and renews it from then on. */
@@ -30,12 +30,12 @@ export class Lease {
 
   /** Aborts when the lease may have expired, and no later than etcd could expire it. */
   get signal(): AbortSignal {
-    return this.#lost.signal;
+    return this.#lostController.signal;
   }
 
   /** Revokes the lease, which deletes all rows that were written with it. */
   async end(): Promise<void> {
-    this.#ended.abort();
+    this.#endedController.abort();
     clearTimeout(this.#expiry);
     // If no member answers, the lease expires after its TTL.
     await this.#engine.resend(() => this.#engine.store.revokeLease(this.id)).catch(() => undefined);
@@ -43,20 +43,20 @@ export class Lease {
 
   async #keepAlive(grantedAt: number): Promise<void> {
     const ttlMs = this.#ttlMs;
-    const { signal } = this.#ended;
-    const isOver = () => signal.aborted || this.#lost.signal.aborted;
+    const { signal } = this.#endedController;
+    const isStopped = () => signal.aborted || this.#lostController.signal.aborted;
     // A hung member must leave time to renew the lease on another one.
     const timeoutMs = Math.max(500, ttlMs / 6);
     const renew = async () => {
       const sentAt = performance.now();
-      if (isOver()) return;
+      if (isStopped()) return;
       const isAlive = await this.#engine.store.renewLease(this.id, timeoutMs);
-      if (isOver()) return;
+      if (isStopped()) return;
       if (isAlive) this.#expireAt(sentAt + ttlMs);
-      else this.#lost.abort();
+      else this.#lostController.abort();
     };
     this.#expireAt(grantedAt + ttlMs);
-    while (!isOver()) {
+    while (!isStopped()) {
       await pause(ttlMs / 3, undefined, { signal, ref: false })
         .then(() => this.#engine.resend(renew))
         .catch(() => undefined);
@@ -66,7 +66,7 @@ export class Lease {
   /** Uses its own timer, because a keep-alive can hang for longer than the lease lives. */
   #expireAt(timeMs: number): void {
     clearTimeout(this.#expiry);
-    const leftMs = Math.max(0, timeMs - performance.now());
-    this.#expiry = setTimeout(() => this.#lost.abort(), leftMs).unref();
+    const remainingMs = Math.max(0, timeMs - performance.now());
+    this.#expiry = setTimeout(() => this.#lostController.abort(), remainingMs).unref();
   }
 }

@@ -34,33 +34,33 @@ const probePauseMs = 100;
  * Nothing is resent here, because only the caller knows whether that is safe.
  */
 export class Members {
-  readonly #all: readonly Member[];
-  readonly #chosen = new ReplaySubject<Member>(1);
+  readonly #members: readonly Member[];
+  readonly #selectedMembers = new ReplaySubject<Member>(1);
   readonly #closed = new ReplaySubject<void>(1);
   /** A watch on a hung member looks like a watch on a quiet table, so its member is probed. */
   readonly #heartbeat: Observable<never>;
-  #choice: Promise<Member> | undefined;
+  #selection: Promise<Member> | undefined;
   #isClosed = false;
 
   constructor(options: IOptions, timeoutMs: number) {
-    this.#all = urlsOf(options).map((url) => ({ url, client: dial(url, options, timeoutMs) }));
+    this.#members = urlsOf(options).map((url) => ({ url, client: dial(url, options, timeoutMs) }));
     const check = () =>
       this.call(probe)
         .catch(() => this.#current())
         .catch(() => undefined);
-    const beats = this.#all.length > 1 ? interval(timeoutMs / 2) : EMPTY;
-    this.#heartbeat = beats.pipe(exhaustMap(check), ignoreElements(), share());
+    const ticks = this.#members.length > 1 ? interval(timeoutMs / 2) : EMPTY;
+    this.#heartbeat = ticks.pipe(exhaustMap(check), ignoreElements(), share());
   }
 
   /** Sends one request to the current member. Rejects with an `E2dbError`. */
   async call<T>(request: (client: Etcd3) => Promise<T>): Promise<T> {
     if (this.#isClosed) throw new E2dbError('refused', 'The database was closed.');
-    const choice = this.#current();
-    const { client } = await choice;
+    const selection = this.#current();
+    const { client } = await selection;
     try {
       return await request(client);
     } catch (thrown) {
-      throw this.#failed(choice, thrown);
+      throw this.#handleFailure(selection, thrown);
     }
   }
 
@@ -68,29 +68,29 @@ export class Members {
   stream<T>(open: (client: Etcd3) => Observable<T>): Observable<T> {
     return defer(() => {
       if (this.#isClosed) return EMPTY;
-      const choice = this.#current();
+      const selection = this.#current();
       const follow = (member: Member) =>
-        merge(this.#failoverFrom(member), this.#heartbeat, this.#open(choice, member, open));
-      return defer(() => choice).pipe(mergeMap(follow), takeUntil(this.#closed));
+        merge(this.#failoverFrom(member), this.#heartbeat, this.#open(selection, member, open));
+      return defer(() => selection).pipe(mergeMap(follow), takeUntil(this.#closed));
     });
   }
 
   close(): void {
     this.#isClosed = true;
     this.#closed.next();
-    for (const { client } of this.#all) client.close();
+    for (const { client } of this.#members) client.close();
   }
 
-  #open<T>(choice: Promise<Member>, { client }: Member, open: (client: Etcd3) => Observable<T>) {
+  #open<T>(selection: Promise<Member>, { client }: Member, open: (client: Etcd3) => Observable<T>) {
     return defer(() => open(client)).pipe(
       catchError((thrown) => {
-        throw this.#failed(choice, thrown);
+        throw this.#handleFailure(selection, thrown);
       }),
     );
   }
 
   #failoverFrom(member: Member): Observable<never> {
-    return this.#chosen.pipe(
+    return this.#selectedMembers.pipe(
       filter((chosen) => chosen !== member),
       map(({ url }) => {
         throw new E2dbError('unavailable', `e2db failed over from ${member.url} to ${url}.`);
@@ -99,44 +99,46 @@ export class Members {
   }
 
   #current(): Promise<Member> {
-    this.#choice ??= this.#choose().catch((problem) => {
-      this.#choice = undefined;
-      throw problem;
+    this.#selection ??= this.#selectMember().catch((error) => {
+      this.#selection = undefined;
+      throw error;
     });
-    return this.#choice;
+    return this.#selection;
   }
 
   /** Returns the error to report, and stops using the member if it is the cause. */
-  #failed(choice: Promise<Member>, thrown: unknown): E2dbError {
-    const problem = toE2dbError(thrown);
-    const isStale = isConnectionRefusal(problem);
+  #handleFailure(selection: Promise<Member>, thrown: unknown): E2dbError {
+    const error = toE2dbError(thrown);
+    const isStale = isConnectionRefusal(error);
     // A late failure on the previous member must not discard the next choice.
-    if ((isStale || isTransient(problem)) && this.#choice === choice) this.#choice = undefined;
-    return isStale ? new E2dbError('unavailable', problem.message, problem) : problem;
+    if ((isStale || isTransient(error)) && this.#selection === selection)
+      this.#selection = undefined;
+    return isStale ? new E2dbError('unavailable', error.message, error) : error;
   }
 
   /** Probes all members at once, until one answers or each has failed. */
-  async #choose(): Promise<Member> {
+  async #selectMember(): Promise<Member> {
     const failures = new Map<Member, E2dbError>();
-    let isChosen = false;
-    const isOpen = () => !isChosen && !this.#isClosed && failures.size < this.#all.length;
+    let isSelected = false;
+    const shouldRetry = () =>
+      !isSelected && !this.#isClosed && failures.size < this.#members.length;
     // While a hung leader lets its probe time out, the others elect a new one. So ask them again.
-    const ask = async (member: Member): Promise<Member> => {
+    const probeUntilAnswered = async (member: Member): Promise<Member> => {
       try {
         await probe(member.client);
         return member;
       } catch (thrown) {
         failures.set(member, toE2dbError(thrown));
-        if (isOpen()) await pause(probePauseMs);
-        if (isOpen()) return ask(member);
+        if (shouldRetry()) await pause(probePauseMs);
+        if (shouldRetry()) return probeUntilAnswered(member);
         throw thrown;
       }
     };
-    const member = await Promise.any(this.#all.map(ask)).catch(() => {
+    const member = await Promise.any(this.#members.map(probeUntilAnswered)).catch(() => {
       throw noMemberError(failures);
     });
-    isChosen = true;
-    this.#chosen.next(member);
+    isSelected = true;
+    this.#selectedMembers.next(member);
     return member;
   }
 }
@@ -144,25 +146,25 @@ export class Members {
 /** Resolves if a member has quorum and answers. It also makes etcd3 replace an expired token. */
 async function probe(client: Etcd3): Promise<void> {
   await client.kv.range({ key: probeKey, count_only: true }).catch((thrown) => {
-    const problem = toE2dbError(thrown);
+    const error = toE2dbError(thrown);
     // Any other refusal, such as a missing permission, would be the same on every member.
-    if (isTransient(problem) || isConnectionRefusal(problem)) throw problem;
+    if (isTransient(error) || isConnectionRefusal(error)) throw error;
   });
 }
 
 /** Tells whether a request was refused for a reason that may concern only this connection. */
-function isConnectionRefusal(problem: E2dbError): boolean {
+function isConnectionRefusal(error: E2dbError): boolean {
   const reasons = /certificate|unknown ca|invalid auth token/i;
-  return hasCode(problem, 'etcd') && reasons.test(problem.message);
+  return hasCode(error, 'etcd') && reasons.test(error.message);
 }
 
 function noMemberError(failures: ReadonlyMap<Member, E2dbError>): E2dbError {
-  const problems = [...failures.values()];
+  const errors = [...failures.values()];
   const reasons = [...failures].map(([{ url }, { message }]) => `${url}: ${message}`);
   return new E2dbError(
-    problems.some(isTransient) ? 'unavailable' : 'etcd',
+    errors.some(isTransient) ? 'unavailable' : 'etcd',
     `No etcd member can serve requests. ${reasons.join('; ')}`,
-    problems[0],
+    errors[0],
   );
 }
 

@@ -1,19 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import type { Catalogue } from './catalogue.ts';
-import { type AnyRow, completed } from './columns.ts';
+import { type AnyRow, validateRow } from './columns.ts';
 import { E2dbError } from './errors.ts';
-import { isLeaseGone, type Pair, type Write } from './etcd.ts';
+import { isLeaseGone, type KeyValuePair, type Write } from './etcd.ts';
 import { Lease } from './lease.ts';
-import { jitter } from './retry.ts';
+import { backOff } from './retry.ts';
 import type { RowStore } from './row-store.ts';
-import { clearing, type StoredTable, sameTable } from './schema.ts';
+import { deleteTableWrites, type StoredTable, sameTable } from './schema.ts';
 import { Counter } from './sequence.ts';
 import { describeTable, type Table, tableOf } from './table.ts';
 
 /** How long a migration stays claimed after its client dies. */
 const migrationLeaseSeconds = 10;
 /** The number of keys per write, counting both rows and index entries. */
-const copied = 100;
+const keysPerBatch = 100;
 
 /** Creates or migrates the declared tables. A migration copies the rows. */
 export async function reconcile(
@@ -26,10 +26,10 @@ export async function reconcile(
       const stored = catalogue.schema.tables[name];
       if (stored !== undefined) {
         assertMigratable(name, table, stored);
-        await catalogue.untilStill(name);
+        await catalogue.waitForMigration(name);
         if (!isDeclared(catalogue, name, table)) await migrate(catalogue, name, table);
       } else await create(catalogue, name, table);
-      if (attempt > 0) await jitter(attempt);
+      if (attempt > 0) await backOff(attempt);
     }
   }
 }
@@ -74,8 +74,8 @@ async function migrate(catalogue: Catalogue, name: string, table: Table): Promis
       if (old === undefined || old.moving || old.version >= table.version) return undefined;
       const moving = { folder: catalogue.newFolder(name), by };
       const tables = { ...schema.tables, [name]: { ...old, moving } };
-      const alive = { put: catalogue.moverKey(name), value: by, lease: lease.id };
-      return { schema: { ...schema, tables }, writes: [alive] };
+      const livenessKey = { put: catalogue.migratorKey(name), value: by, lease: lease.id };
+      return { schema: { ...schema, tables }, writes: [livenessKey] };
     });
     const stored = catalogue.schema.tables[name];
     if (stored?.moving?.by !== by) return;
@@ -85,51 +85,51 @@ async function migrate(catalogue: Catalogue, name: string, table: Table): Promis
     const { key, columns } = table;
     let highest = 0;
     const next = (old: AnyRow) => {
-      const row = migrated(name, table, stored.version, old);
+      const row = migrateRow(name, table, stored.version, old);
       if (columns[key]?.traits.counted) highest = Math.max(highest, Number(row[key]));
       return row;
     };
     try {
-      await copy({ catalogue, from, to, next, isOurs: () => isMoving(catalogue, name, by) });
+      await copy({ catalogue, from, to, next, isOurs: () => ownsMigration(catalogue, name, by) });
       // The sequence may not cover the old keys, or the migration may have changed them.
       await new Counter(catalogue, `table/${name}`).pass(highest);
-    } catch (problem) {
-      if (isMoving(catalogue, name, by)) await catalogue.callOff(name);
-      throw problem;
+    } catch (error) {
+      if (ownsMigration(catalogue, name, by)) await catalogue.callOff(name);
+      throw error;
     }
-    await exchange(catalogue, { name, by, stored, next: { ...describeTable(table), folder } });
+    await switchToCopy(catalogue, { name, by, stored, next: { ...describeTable(table), folder } });
   } finally {
     await lease.end();
   }
 }
 
 /** Switches the schema to the copy, and deletes the original. */
-async function exchange(
+async function switchToCopy(
   catalogue: Catalogue,
-  moved: {
+  migration: {
     readonly name: string;
     readonly by: string;
     readonly stored: StoredTable;
     readonly next: StoredTable;
   },
 ): Promise<void> {
-  const { name, by, stored, next } = moved;
+  const { name, by, stored, next } = migration;
   await catalogue.change((schema) => {
-    if (schema.tables[name]?.moving?.by !== by) throw overtaken(name);
-    const writes = clearing(catalogue.engine.root, stored.folder);
+    if (schema.tables[name]?.moving?.by !== by) throw takeoverError(name);
+    const writes = deleteTableWrites(catalogue.engine.root, stored.folder);
     return { schema: { ...schema, tables: { ...schema.tables, [name]: next } }, writes };
   });
 }
 
-function isMoving({ schema }: Catalogue, name: string, by: string): boolean {
+function ownsMigration({ schema }: Catalogue, name: string, by: string): boolean {
   return schema.tables[name]?.moving?.by === by;
 }
 
-function overtaken(name: string): E2dbError {
+function takeoverError(name: string): E2dbError {
   return new E2dbError('migrating', `Another client has taken over the migration of ${name}.`);
 }
 
-function migrated(
+function migrateRow(
   name: string,
   { columns, version, migrate: steps }: Table,
   from: number,
@@ -138,10 +138,10 @@ function migrated(
   let row: object = old;
   for (let next = from + 1; next <= version; next += 1) row = steps[next]?.(row as AnyRow) ?? row;
   const known = Object.entries(row).filter(([column]) => Object.hasOwn(columns, column));
-  return completed(name, columns, Object.fromEntries(known));
+  return validateRow(name, columns, Object.fromEntries(known));
 }
 
-interface Copy {
+interface CopyJob {
   readonly catalogue: Catalogue;
   readonly from: RowStore;
   readonly to: RowStore;
@@ -149,28 +149,31 @@ interface Copy {
   readonly isOurs: () => boolean;
 }
 
-async function copy(work: Copy): Promise<void> {
-  const { catalogue, from, to } = work;
-  const most = Math.max(1, Math.floor(copied / (1 + to.table.indexes.length)));
-  let limit = most;
+async function copy(job: CopyJob): Promise<void> {
+  const { catalogue, from, to } = job;
+  const maxLimit = Math.max(1, Math.floor(keysPerBatch / (1 + to.table.indexes.length)));
+  let limit = maxLimit;
   let key = from.rows;
   for (;;) {
     const { found } = await catalogue.engine.read([{ key, to: `${from.rows}\xff`, limit }]);
     const pairs = found[0]?.pairs ?? [];
     const last = pairs.at(-1);
     if (last === undefined) return;
-    const outcome = await write(work, pairs).catch((problem) => {
-      const isTooLarge = problem instanceof E2dbError && problem.code === 'too-large';
+    const outcome = await write(job, pairs).catch((error) => {
+      const isTooLarge = error instanceof E2dbError && error.code === 'too-large';
       if (isTooLarge && pairs.length > 1) return 'too large' as const;
-      throw problem;
+      throw error;
     });
     // If the page was not written, for example because a row's lease expired, it is read again.
     if (outcome === 'written') key = `${last.key}\0`;
-    limit = outcome === 'too large' ? Math.ceil(pairs.length / 2) : Math.min(most, 2 * limit);
+    limit = outcome === 'too large' ? Math.ceil(pairs.length / 2) : Math.min(maxLimit, 2 * limit);
   }
 }
 
-async function write({ catalogue, from, to, next, isOurs }: Copy, pairs: readonly Pair[]) {
+async function write(
+  { catalogue, from, to, next, isOurs }: CopyJob,
+  pairs: readonly KeyValuePair[],
+) {
   const writes = new Map<string, Write>();
   const rows = pairs.map((pair) => ({ pair, row: next(from.decode(pair)) }));
   for (const { pair, row } of rows) {
@@ -178,7 +181,7 @@ async function write({ catalogue, from, to, next, isOurs }: Copy, pairs: readonl
     const key = to.keyOf(row);
     const value = key.slice(to.rows.length);
     for (const entry of [key, ...to.entriesOf(row)]) {
-      if (writes.has(entry)) throw twice(to.name);
+      if (writes.has(entry)) throw duplicateError(to.name);
       const put = entry === key ? to.encode(row) : value;
       writes.set(entry, { put: entry, value: put, ...leased });
     }
@@ -186,18 +189,18 @@ async function write({ catalogue, from, to, next, isOurs }: Copy, pairs: readonl
   const checks = [...writes.keys()].map((key) => ({ key, at: 0 }));
   try {
     const outcome = await catalogue.commit(() => {
-      if (!isOurs()) throw overtaken(to.name);
+      if (!isOurs()) throw takeoverError(to.name);
       return { checks, writes: [...writes.values()] };
     });
-    if ('failed' in outcome) throw twice(to.name);
+    if ('failed' in outcome) throw duplicateError(to.name);
     return 'written';
-  } catch (problem) {
-    if (isLeaseGone(problem)) return 'not written';
-    throw problem;
+  } catch (error) {
+    if (isLeaseGone(error)) return 'not written';
+    throw error;
   }
 }
 
-function twice(name: string): E2dbError {
+function duplicateError(name: string): E2dbError {
   return new E2dbError(
     'exists',
     `The migration would give two rows of ${name} the same primary key or unique index value. ` +

@@ -1,7 +1,7 @@
 import type { AnyRow } from './columns.ts';
 import { E2dbError } from './errors.ts';
 import { type Term, termsOf } from './filter.ts';
-import { afterAll, afterSeparator, escaped, separator } from './keys.ts';
+import { afterSeparator, escapeKeyText, maxKeyByte, separator } from './keys.ts';
 import type { RowStore } from './row-store.ts';
 import type { Range } from './store.ts';
 import type { Index } from './table.ts';
@@ -31,23 +31,30 @@ interface Candidate extends Plan {
 }
 
 /** Chooses the index that reads the fewest rows. */
-export function planFor(rows: RowStore, filter: object, given: Order | undefined): Plan {
-  const said = termsOf(filter);
-  for (const name of given?.columns ?? []) checkOrder(rows, name);
-  const isSame = (name: string) =>
-    said.terms.some(({ column, condition }) => column === name && condition.kind === 'equal');
-  const order = given && { ...given, columns: given.columns.filter((name) => !isSame(name)) };
+export function planFor(rows: RowStore, filter: object, requestedOrder: Order | undefined): Plan {
+  const filterTerms = termsOf(filter);
+  for (const name of requestedOrder?.columns ?? []) checkOrder(rows, name);
+  const hasEqualityTerm = (name: string) =>
+    filterTerms.terms.some(
+      ({ column, condition }) => column === name && condition.kind === 'equal',
+    );
+  const order = requestedOrder && {
+    ...requestedOrder,
+    columns: requestedOrder.columns.filter((name) => !hasEqualityTerm(name)),
+  };
   let best: Candidate | undefined;
   for (const index of [null, ...rows.table.indexes]) {
     const first = index?.columns[0] ?? rows.table.key;
-    if (order === undefined && !said.terms.some(({ column }) => column === first)) continue;
-    const candidate = candidateFor(rows, index, said, order);
+    if (order === undefined && !filterTerms.terms.some(({ column }) => column === first)) continue;
+    const candidate = candidateFor(rows, index, filterTerms, order);
     if (best === undefined || candidate.worth > best.worth) best = candidate;
     // A lookup by unique key cannot be beaten.
     if (candidate.worth > 100) break;
   }
   // An index that excludes no rows is slower than a table scan.
-  return best === undefined || best.worth === 0 ? candidateFor(rows, null, said, order) : best;
+  return best === undefined || best.worth === 0
+    ? candidateFor(rows, null, filterTerms, order)
+    : best;
 }
 
 function checkOrder({ name: table, table: { columns } }: RowStore, name: string): void {
@@ -94,8 +101,8 @@ function candidateFor(
   const bounds = next === undefined ? undefined : boundsOf(rows, next, terms, used);
   const ranges = starts.map((start) => rangeOf(prefix, start, columns.length, bounds));
   const isSorted = order === undefined || isInOrder(rows, columns.slice(fixed), order);
-  const isWhole = depth === columns.length && (index === null || index.unique);
-  const worth = depth * 10 + (isWhole ? 100 : 0) + (index === null ? 1 : 0);
+  const isUniqueLookup = depth === columns.length && (index === null || index.unique);
+  const worth = depth * 10 + (isUniqueLookup ? 100 : 0) + (index === null ? 1 : 0);
   return {
     index,
     ranges,
@@ -108,13 +115,17 @@ function candidateFor(
 }
 
 /** Checks whether the remaining index columns are exactly the order columns. */
-function isInOrder({ table: { key } }: RowStore, left: readonly string[], order: Order): boolean {
+function isInOrder(
+  { table: { key } }: RowStore,
+  remainingColumns: readonly string[],
+  order: Order,
+): boolean {
   // The primary key is unique, so columns after it do not affect the order.
-  const untilKey = (columns: readonly string[]) => {
+  const columnsBeforeKey = (columns: readonly string[]) => {
     const end = columns.indexOf(key);
     return end < 0 ? columns : columns.slice(0, end);
   };
-  return untilKey(left).join() === untilKey(order.columns).join();
+  return columnsBeforeKey(remainingColumns).join() === columnsBeforeKey(order.columns).join();
 }
 
 interface Bounds {
@@ -132,17 +143,17 @@ function boundsOf(
   if (rows.table.columns[name]?.traits.encrypted) return undefined;
   // Rows without a value sort first, and no comparison matches them.
   let from = afterSeparator;
-  let to = afterAll;
+  let to = maxKeyByte;
   let isBound = false;
   for (const term of terms) {
     const { kind, value } = term.condition;
     if (term.column !== name || value === undefined) continue;
-    const own = boundsOfTerm(rows, kind, name, value);
-    if (own === undefined) continue;
+    const termBounds = boundsOfTerm(rows, kind, name, value);
+    if (termBounds === undefined) continue;
     used.add(term);
     isBound = true;
-    if (own.from > from) from = own.from;
-    if (own.to < to) to = own.to;
+    if (termBounds.from > from) from = termBounds.from;
+    if (termBounds.to < to) to = termBounds.to;
   }
   return isBound ? { from, to } : undefined;
 }
@@ -154,14 +165,14 @@ function boundsOfTerm(
   value: unknown,
 ): Bounds | undefined {
   if (kind === 'startsWith') {
-    const from = escaped(value as string);
-    return { from, to: from + afterAll };
+    const from = escapeKeyText(value as string);
+    return { from, to: from + maxKeyByte };
   }
   if (!['below', 'atMost', 'above', 'atLeast'].includes(kind)) return undefined;
   const part = rows.part(name, value);
   if (kind === 'below') return { from: '', to: part };
   if (kind === 'atMost') return { from: '', to: part + afterSeparator };
-  return { from: kind === 'above' ? part + afterSeparator : part, to: afterAll };
+  return { from: kind === 'above' ? part + afterSeparator : part, to: maxKeyByte };
 }
 
 function groupStart(prefix: string, parts: readonly string[]): string {
@@ -179,19 +190,19 @@ function rangeOf(
     // Contradictory bounds give a range that ends before it starts, which is empty.
     return { key: start + bounds.from, to: start + bounds.to };
   }
-  const whole = prefix + parts.join(separator);
-  if (parts.length === columns) return { key: whole, to: whole + afterSeparator };
-  return { key: start, to: parts.length === 0 ? prefix + afterAll : whole + afterSeparator };
+  const fullKey = prefix + parts.join(separator);
+  if (parts.length === columns) return { key: fullKey, to: fullKey + afterSeparator };
+  return { key: start, to: parts.length === 0 ? prefix + maxKeyByte : fullKey + afterSeparator };
 }
 
 /** Describes which index a plan reads, and whether it also filters or sorts. */
 export function explain(rows: RowStore, plan: Plan): string {
   const { index, ranges, isExact, isSorted, order } = plan;
-  const isAll = ranges.length === 1 && ranges[0]?.key === rows.rows;
+  const isFullScan = ranges.length === 1 && ranges[0]?.key === rows.rows;
   const by = index === null ? `the primary key ${rows.table.key}` : `the index ${index.name}`;
-  const how = ranges.length > 1 ? `${ranges.length} ranges of ${by}` : by;
+  const accessPath = ranges.length > 1 ? `${ranges.length} ranges of ${by}` : by;
   return [
-    isAll ? `reads all rows of ${rows.name}` : `reads ${rows.name} by ${how}`,
+    isFullScan ? `reads all rows of ${rows.name}` : `reads ${rows.name} by ${accessPath}`,
     ...(isExact ? [] : ['skips rows that do not match the filter']),
     ...(isSorted ? [] : [`sorts the rows in memory by ${order?.columns.join(', ')}`]),
   ].join(', ');

@@ -1,21 +1,21 @@
 import { scan as accumulate, map, mergeMap, type Observable } from 'rxjs';
 import type { Catalogue } from './catalogue.ts';
-import { type Change, changesOf } from './changes.ts';
-import { type AnyRow, completed } from './columns.ts';
+import { type Change, watchChanges } from './changes.ts';
+import { type AnyRow, validateRow } from './columns.ts';
 import { maxTxnOperations } from './engine.ts';
 import { E2dbError } from './errors.ts';
-import { passes } from './filter.ts';
+import { compileFilter } from './filter.ts';
 import { explain, type Order, type Plan, planFor, sortKey } from './plan.ts';
 import type { RowStore } from './row-store.ts';
 import { scan } from './scan.ts';
-import type { Unit } from './unit.ts';
+import type { UnitOfWork } from './unit.ts';
 import type { StoredRow } from './writes.ts';
 
 /** Where reads and writes go: directly to etcd, or into a transaction. */
 export interface Scope {
   readonly catalogue: Catalogue;
-  readonly reader: () => Unit;
-  readonly write: <T>(work: (unit: Unit) => Promise<T>) => Promise<T>;
+  readonly reader: () => UnitOfWork;
+  readonly write: <T>(work: (unit: UnitOfWork) => Promise<T>) => Promise<T>;
 }
 
 /** One page of a result, and the cursor for the next page. */
@@ -25,7 +25,7 @@ export interface Page<Row> {
   readonly next: string | undefined;
 }
 
-interface Asked {
+interface QuerySpec {
   readonly table: string;
   readonly filter: object;
   readonly order?: Order;
@@ -33,7 +33,7 @@ interface Asked {
   readonly skip?: number;
 }
 
-interface Planned {
+interface PlannedQuery {
   readonly rows: RowStore;
   readonly plan: Plan;
   readonly isMeant: (row: AnyRow) => boolean;
@@ -42,12 +42,12 @@ interface Planned {
 /** A query. It reads nothing until a method that returns results is called. */
 export class Query<Row extends object, Ordered extends string = keyof Row & string> {
   readonly #scope: Scope;
-  readonly #asked: Asked;
-  #planned: Planned | undefined;
+  readonly #spec: QuerySpec;
+  #planned: PlannedQuery | undefined;
 
-  constructor(scope: Scope, asked: Asked) {
+  constructor(scope: Scope, spec: QuerySpec) {
     this.#scope = scope;
-    this.#asked = asked;
+    this.#spec = spec;
   }
 
   /** Sorts by one or more columns. Ties are ordered by primary key. */
@@ -56,17 +56,17 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     direction: 'ascending' | 'descending' = 'ascending',
   ): Query<Row, Ordered> {
     const order = { columns: [columns].flat(), backwards: direction === 'descending' };
-    return new Query(this.#scope, { ...this.#asked, order });
+    return new Query(this.#scope, { ...this.#spec, order });
   }
 
   /** Returns at most `limit` rows. */
   limit(limit: number): Query<Row, Ordered> {
-    return new Query(this.#scope, { ...this.#asked, limit: wholeNumber(limit) });
+    return new Query(this.#scope, { ...this.#spec, limit: validateRowCount(limit) });
   }
 
   /** Skips the first rows, but still reads them. `page` avoids that. */
   skip(skip: number): Query<Row, Ordered> {
-    return new Query(this.#scope, { ...this.#asked, skip: wholeNumber(skip) });
+    return new Query(this.#scope, { ...this.#spec, skip: validateRowCount(skip) });
   }
 
   /** Returns all matching rows. */
@@ -83,10 +83,10 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
   /** Counts the rows. If an index covers exactly these rows, etcd does the counting. */
   async count(): Promise<number> {
     const { rows, plan } = this.#plan();
-    const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#asked;
+    const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#spec;
     const unit = this.#scope.reader();
     let count = 0;
-    if (plan.isExact && unit.writtenIn(rows).size === 0) {
+    if (plan.isExact && unit.pendingWritesTo(rows).size === 0) {
       for (const range of plan.ranges) {
         if (range.key < range.to) {
           count += (await unit.range(rows, { ...range, only: 'count' })).count;
@@ -102,11 +102,11 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
    */
   async page(after?: string): Promise<Page<Row>> {
     const { rows } = this.#plan();
-    const { order = { columns: [rows.table.key], backwards: false }, limit = 100 } = this.#asked;
+    const { order = { columns: [rows.table.key], backwards: false }, limit = 100 } = this.#spec;
     const more = { order, limit: limit + 1, ...(after === undefined ? {} : { skip: 0 }) };
-    const query = new Query<Row>(this.#scope, { ...this.#asked, ...more });
-    const place = after && Buffer.from(after, 'base64url').toString('latin1');
-    const found = await query.#collect(this.#scope.reader(), place);
+    const query = new Query<Row>(this.#scope, { ...this.#spec, ...more });
+    const cursorKey = after && Buffer.from(after, 'base64url').toString('latin1');
+    const found = await query.#collect(this.#scope.reader(), cursorKey);
     const page = found.slice(0, limit).map(({ row }) => row);
     const last = found.length > limit ? page.at(-1) : undefined;
     const key = last && sortKey(rows, query.#plan().plan.order ?? order, last);
@@ -116,14 +116,14 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
 
   /** Iterates over the rows at one revision, with one page in memory at a time. */
   [Symbol.asyncIterator](): AsyncIterableIterator<Row> {
-    const portions = this.#portions(this.#scope.reader());
+    const batches = this.#batches(this.#scope.reader());
     let page: readonly StoredRow[] = [];
     let at = 0;
     // An async generator would add as much time per row as etcd takes.
     return {
       async next() {
         while (at >= page.length) {
-          const next = await portions.next();
+          const next = await batches.next();
           if (next.done) return { done: true, value: undefined };
           page = next.value;
           at = 0;
@@ -132,7 +132,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
         return { done: false, value: page[at - 1]?.row as Row };
       },
       async return() {
-        await portions.return(undefined);
+        await batches.return(undefined);
         return { done: true, value: undefined };
       },
       [Symbol.asyncIterator]() {
@@ -161,8 +161,8 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
   /** Emits the whole result, and again after every change. */
   live(): Observable<readonly Row[]> {
     const { rows } = this.#plan();
-    const order = this.#asked.order ?? { columns: [rows.table.key], backwards: false };
-    const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#asked;
+    const order = this.#spec.order ?? { columns: [rows.table.key], backwards: false };
+    const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#spec;
     return this.#changes(undefined).pipe(
       accumulate((known, changes) => {
         for (const change of changes) {
@@ -174,7 +174,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
         }
         return known;
       }, new Map<string, AnyRow>()),
-      map((known) => sorted(rows, order, [...known.values()], (row) => row)),
+      map((known) => sortRows(rows, order, [...known.values()], (row) => row)),
       map((all) => all.slice(skip, skip + limit) as readonly object[] as readonly Row[]),
     );
   }
@@ -184,40 +184,40 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
    * transactions, and each one checks again that its rows still match.
    */
   async delete(): Promise<number> {
-    return this.#change(() => undefined);
+    return this.#modifyMatching(() => undefined);
   }
 
   /** Applies the same changes to all matching rows, in batches like `delete`. */
   async update(changes: Partial<Row>): Promise<number> {
     const { rows } = this.#plan();
-    return this.#change((row) => changed(rows, row, changes));
+    return this.#modifyMatching((row) => changed(rows, row, changes));
   }
 
-  #plan(): Planned {
-    const { table, filter, order } = this.#asked;
+  #plan(): PlannedQuery {
+    const { table, filter, order } = this.#spec;
     const rows = this.#scope.catalogue.rowsOf(table);
     if (this.#planned?.rows !== rows) {
-      const isMeant = passes(rows.table.columns, filter);
+      const isMeant = compileFilter(rows.table.columns, filter);
       this.#planned = { rows, isMeant, plan: planFor(rows, filter, order) };
     }
     return this.#planned;
   }
 
-  #isSorted(unit: Unit): boolean {
+  #isSorted(unit: UnitOfWork): boolean {
     const { rows, plan } = this.#plan();
-    return plan.isSorted && (plan.order === undefined || unit.writtenIn(rows).size === 0);
+    return plan.isSorted && (plan.order === undefined || unit.pendingWritesTo(rows).size === 0);
   }
 
-  #pages(unit: Unit, after?: string) {
+  #pages(unit: UnitOfWork, after?: string) {
     const { rows, plan, isMeant } = this.#plan();
-    const { limit, skip = 0 } = this.#asked;
+    const { limit, skip = 0 } = this.#spec;
     const wanted = limit !== undefined && this.#isSorted(unit) ? limit + skip : undefined;
     return scan(unit, { rows, plan, passes: isMeant, wanted, after });
   }
 
   /** Yields the rows in batches, or all at once if they must be sorted in memory. */
-  async *#portions(unit: Unit): AsyncGenerator<readonly StoredRow[]> {
-    const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#asked;
+  async *#batches(unit: UnitOfWork): AsyncGenerator<readonly StoredRow[]> {
+    const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#spec;
     if (!this.#isSorted(unit)) {
       yield await this.#collect(unit);
       return;
@@ -230,9 +230,9 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     }
   }
 
-  async #collect(unit: Unit, after?: string): Promise<StoredRow[]> {
+  async #collect(unit: UnitOfWork, after?: string): Promise<StoredRow[]> {
     const { rows, plan } = this.#plan();
-    const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#asked;
+    const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#spec;
     const isSorted = this.#isSorted(unit);
     const needed = limit + skip;
     let found: StoredRow[] = [];
@@ -240,7 +240,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     const inOrder = () =>
       isSorted || plan.order === undefined
         ? found
-        : sorted(rows, plan.order, found, ({ row }) => row);
+        : sortRows(rows, plan.order, found, ({ row }) => row);
     for await (const page of this.#pages(unit, after)) {
       for (const one of page) found.push(one);
       if (isSorted && found.length >= needed) break;
@@ -251,7 +251,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
 
   #changes(since: number | undefined) {
     const { rows, isMeant } = this.#plan();
-    const { table, filter } = this.#asked;
+    const { table, filter } = this.#spec;
     const { catalogue } = this.#scope;
     const { engine } = catalogue;
     const snapshot = async () => {
@@ -261,20 +261,20 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
       return { type: 'reset' as const, rows: all, revision: unit.revision ?? 0 };
     };
     const wasThere = (revision: number) => catalogue.wasThere(rows, revision);
-    return changesOf({ engine, rows, passes: isMeant, snapshot, wasThere }, since);
+    return watchChanges({ engine, rows, passes: isMeant, snapshot, wasThere }, since);
   }
 
-  async #change(next: (row: AnyRow) => AnyRow | undefined): Promise<number> {
+  async #modifyMatching(next: (row: AnyRow) => AnyRow | undefined): Promise<number> {
     const { rows, isMeant } = this.#plan();
     let count = 0;
-    for await (const found of this.#portions(this.#scope.reader())) {
+    for await (const found of this.#batches(this.#scope.reader())) {
       const keys = found.map(({ pair }) => pair.key);
-      const done = await inTxnBatches(rows, keys, (some) =>
+      const done = await inTxnBatches(rows, keys, (batch) =>
         this.#scope.write(async (unit) => {
-          const now = await unit.rowsAt(rows, some);
-          const meant = now.filter((one) => one !== undefined && isMeant(one.row));
-          for (const one of meant) if (one) unit.replace(rows, one, next(one.row));
-          return meant;
+          const now = await unit.rowsAt(rows, batch);
+          const matching = now.filter((one) => one !== undefined && isMeant(one.row));
+          for (const one of matching) if (one) unit.replace(rows, one, next(one.row));
+          return matching;
         }),
       );
       count += done.length;
@@ -286,7 +286,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
 /** Returns the row with the changes applied. The primary key must not change. */
 export function changed(rows: RowStore, row: AnyRow, changes: object): AnyRow {
   const { key, columns } = rows.table;
-  const next = completed(rows.name, columns, { ...row, ...changes }, 'without defaults');
+  const next = validateRow(rows.name, columns, { ...row, ...changes }, 'without defaults');
   if (rows.keyOf(next) === rows.keyOf(row)) return next;
   throw new E2dbError('refused', `${rows.name}.${key} is the primary key and cannot be changed.`);
 }
@@ -298,26 +298,30 @@ export function changed(rows: RowStore, row: AnyRow, changes: object): AnyRow {
 export async function inTxnBatches<Item, Result>(
   { table }: RowStore,
   items: readonly Item[],
-  work: (some: readonly Item[]) => Promise<readonly Result[]>,
+  work: (batch: readonly Item[]) => Promise<readonly Result[]>,
 ): Promise<readonly Result[]> {
   const results: Result[] = [];
-  const portion = async (some: readonly Item[]): Promise<void> => {
+  const runBatch = async (batch: readonly Item[]): Promise<void> => {
     try {
-      for (const result of await work(some)) results.push(result);
-    } catch (problem) {
-      const isTooLarge = problem instanceof E2dbError && problem.code === 'too-large';
-      if (!isTooLarge || some.length < 2) throw problem;
-      const half = Math.ceil(some.length / 2);
-      await portion(some.slice(0, half));
-      await portion(some.slice(half));
+      for (const result of await work(batch)) results.push(result);
+    } catch (error) {
+      const isTooLarge = error instanceof E2dbError && error.code === 'too-large';
+      if (!isTooLarge || batch.length < 2) throw error;
+      const half = Math.ceil(batch.length / 2);
+      await runBatch(batch.slice(0, half));
+      await runBatch(batch.slice(half));
     }
   };
-  const most = Math.max(1, Math.floor((maxTxnOperations - 8) / (1 + 2 * table.indexes.length)));
-  for (let at = 0; at < items.length; at += most) await portion(items.slice(at, at + most));
+  const batchSize = Math.max(
+    1,
+    Math.floor((maxTxnOperations - 8) / (1 + 2 * table.indexes.length)),
+  );
+  for (let at = 0; at < items.length; at += batchSize)
+    await runBatch(items.slice(at, at + batchSize));
   return results;
 }
 
-function sorted<T>(
+function sortRows<T>(
   rows: RowStore,
   order: Order,
   all: readonly T[],
@@ -329,7 +333,7 @@ function sorted<T>(
   return order.backwards ? inOrder.reverse() : inOrder;
 }
 
-function wholeNumber(value: number): number {
+function validateRowCount(value: number): number {
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw new E2dbError(
     'invalid',

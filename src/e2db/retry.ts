@@ -3,35 +3,35 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { E2dbError, hasCode } from './errors.ts';
 
 /** Tells whether a request failed because of its member, so that another attempt may succeed. */
-export function isTransient(problem: unknown): problem is E2dbError {
-  return hasCode(problem, 'unavailable') || hasCode(problem, 'outcome-unknown');
+export function isTransient(error: unknown): error is E2dbError {
+  return hasCode(error, 'unavailable') || hasCode(error, 'outcome-unknown');
 }
 
 /** Repeats `attempt` while it fails with `unavailable`, which means that it wrote nothing. */
-export async function retry<T>(patienceMs: number, attempt: () => Promise<T>): Promise<T> {
+export async function retry<T>(retryTimeoutMs: number, attempt: () => Promise<T>): Promise<T> {
   const startedAt = performance.now();
   for (let count = 0; ; count += 1) {
     try {
       return await attempt();
-    } catch (problem) {
-      const isOver = performance.now() - startedAt > patienceMs;
-      if (isOver || !hasCode(problem, 'unavailable')) throw problem;
-      await jitter(count);
+    } catch (error) {
+      const isTimedOut = performance.now() - startedAt > retryTimeoutMs;
+      if (isTimedOut || !hasCode(error, 'unavailable')) throw error;
+      await backOff(count);
     }
   }
 }
 
 /** Like `retry`, but also after a lost reply. Use it only for what is safe to apply twice. */
-export function retryIdempotent<T>(patienceMs: number, attempt: () => Promise<T>): Promise<T> {
-  return retry(patienceMs, () =>
-    attempt().catch((problem) => {
-      if (!hasCode(problem, 'outcome-unknown')) throw problem;
-      throw new E2dbError('unavailable', problem.message, problem);
+export function retryIdempotent<T>(retryTimeoutMs: number, attempt: () => Promise<T>): Promise<T> {
+  return retry(retryTimeoutMs, () =>
+    attempt().catch((error) => {
+      if (!hasCode(error, 'outcome-unknown')) throw error;
+      throw new E2dbError('unavailable', error.message, error);
     }),
   );
 }
 
 /** Waits for a random time that grows with each attempt, up to one second. */
-export async function jitter(attempt: number): Promise<void> {
+export async function backOff(attempt: number): Promise<void> {
   await pause(randomInt(1, Math.min(1_000, 8 * 2 ** attempt) + 1));
 }

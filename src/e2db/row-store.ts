@@ -1,6 +1,6 @@
 import type { AnyRow, Column } from './columns.ts';
 import { E2dbError } from './errors.ts';
-import type { Pair } from './etcd.ts';
+import type { KeyValuePair } from './etcd.ts';
 import { absentPart, afterSeparator, keyPart, separator } from './keys.ts';
 import type { Json } from './kinds.ts';
 import { isSealed, type Secrets } from './secrets.ts';
@@ -25,7 +25,7 @@ export class Encrypted {
 }
 
 /** Where and how a table's rows are stored in etcd. */
-export interface RowPlace {
+export interface RowStoreLocation {
   /** `/e2db/NAMESPACE/`. */
   readonly root: string;
   readonly name: string;
@@ -47,17 +47,17 @@ export class RowStore {
   readonly entries: string;
   /** This key is written on every removal, because a range check cannot detect deleted keys. */
   readonly removals: string;
-  readonly #place: RowPlace;
+  readonly #location: RowStoreLocation;
   readonly #columns: readonly (readonly [string, Column])[];
 
-  constructor(table: Table, place: RowPlace) {
+  constructor(table: Table, place: RowStoreLocation) {
     this.table = table;
     this.name = place.name;
     this.folder = place.folder;
     this.rows = `${place.root}row/${place.folder}/`;
     this.entries = `${place.root}index/${place.folder}/`;
     this.removals = `${place.root}removed/${place.folder}`;
-    this.#place = place;
+    this.#location = place;
     const columns = Object.entries(table.columns);
     // Decode the primary key first, because encrypted values are bound to it.
     this.#columns = columns.sort(([one], [two]) => +(two === table.key) - +(one === table.key));
@@ -90,8 +90,8 @@ export class RowStore {
     return this.table.indexes.map((index) => {
       const parts = index.columns.map((name) => this.part(name, row[name]));
       // Missing values do not conflict in a unique index.
-      const isShared = !index.unique || parts.includes(absentPart);
-      if (isShared) parts.push(this.part(this.table.key, row[this.table.key]));
+      const allowsDuplicates = !index.unique || parts.includes(absentPart);
+      if (allowsDuplicates) parts.push(this.part(this.table.key, row[this.table.key]));
       return this.indexPrefix(index) + parts.join(separator);
     });
   }
@@ -107,20 +107,23 @@ export class RowStore {
       if (value === undefined) continue;
       const json = kind.toJson(value as never);
       if (traits.encrypted) {
-        const sealed = this.#secrets().seal(JSON.stringify(json), this.#cell(name, row));
+        const sealed = this.#secrets().seal(
+          JSON.stringify(json),
+          this.#encryptionContext(name, row),
+        );
         stored[name] = { key: sealed.key, sealed: sealed.sealed };
       } else stored[name] = json;
     }
     return JSON.stringify(stored);
   }
 
-  decode({ key, value }: Pick<Pair, 'key' | 'value'>): AnyRow {
-    const stored = parsed(value.toString());
+  decode({ key, value }: Pick<KeyValuePair, 'key' | 'value'>): AnyRow {
+    const stored = parseJsonOrUndefined(value.toString());
     const row: Record<string, unknown> = {};
     for (const [name, column] of this.#columns) {
       const json = stored?.[name];
-      const plain = json !== undefined && column.traits.encrypted;
-      const found = plain ? this.#opened(name, json, row) : json;
+      const needsDecryption = json !== undefined && column.traits.encrypted;
+      const found = needsDecryption ? this.#decrypt(name, json, row) : json;
       if (found instanceof Encrypted) row[name] = found;
       else if (found !== undefined) row[name] = column.kind.fromJson(found);
       if (row[name] !== undefined) continue;
@@ -135,8 +138,8 @@ export class RowStore {
   }
 
   /** Checks whether a stored row is encrypted with a key other than the current one. */
-  needsOldKey({ value }: Pair): boolean {
-    const stored = parsed(value.toString()) ?? {};
+  needsOldKey({ value }: KeyValuePair): boolean {
+    const stored = parseJsonOrUndefined(value.toString()) ?? {};
     const { use } = this.#secrets();
     return this.#columns.some(([name, { traits }]) => {
       const json = traits.encrypted ? stored[name] : undefined;
@@ -144,20 +147,22 @@ export class RowStore {
     });
   }
 
-  #opened(name: string, json: unknown, row: AnyRow): unknown {
+  #decrypt(name: string, json: unknown, row: AnyRow): unknown {
     // Plaintext where ciphertext is expected is not a valid value.
     if (!isSealed(json)) return null;
-    if (this.#place.secrets === 'none') return new Encrypted(json.key);
-    return parsed(this.#secrets().open(json, this.#cell(name, row)).toString());
+    if (this.#location.secrets === 'none') return new Encrypted(json.key);
+    return parseJsonOrUndefined(
+      this.#secrets().open(json, this.#encryptionContext(name, row)).toString(),
+    );
   }
 
   /** Returns the context that an encrypted value is bound to. `row` must have its primary key. */
-  #cell(name: string, row: AnyRow): readonly string[] {
-    return [this.#place.root, this.name, this.part(this.table.key, row[this.table.key]), name];
+  #encryptionContext(name: string, row: AnyRow): readonly string[] {
+    return [this.#location.root, this.name, this.part(this.table.key, row[this.table.key]), name];
   }
 
   #secrets(): Secrets {
-    const { secrets } = this.#place;
+    const { secrets } = this.#location;
     if (secrets !== undefined && secrets !== 'none') return secrets;
     throw new E2dbError('encryption', `The table ${this.name} needs encryption keys.`);
   }
@@ -171,7 +176,7 @@ export class RowStore {
   }
 }
 
-function parsed(text: string): AnyRow | undefined {
+function parseJsonOrUndefined(text: string): AnyRow | undefined {
   try {
     return JSON.parse(text);
   } catch {

@@ -1,16 +1,16 @@
 import type { AnyRow } from './columns.ts';
 import { E2dbError } from './errors.ts';
-import type { Pair } from './etcd.ts';
+import type { KeyValuePair } from './etcd.ts';
 import { type Plan, sortKey } from './plan.ts';
 import type { RowStore } from './row-store.ts';
 import type { Range } from './store.ts';
-import type { Unit } from './unit.ts';
+import type { UnitOfWork } from './unit.ts';
 import type { StoredRow } from './writes.ts';
 
 /** The target size of a page, and the number of rows in the first page. */
 const pageBytes = 1024 * 1024;
-const firstPage = 250;
-const longestPage = 2_000;
+const firstPageRows = 250;
+const maxPageRows = 2_000;
 
 export interface Scan {
   readonly rows: RowStore;
@@ -23,42 +23,44 @@ export interface Scan {
 }
 
 /** Yields the rows that a plan finds, page by page. The unit's own writes come first. */
-export async function* scan(unit: Unit, { rows, plan, ...asked }: Scan) {
-  const written = unit.writtenIn(rows);
+export async function* scan(unit: UnitOfWork, { rows, plan, ...request }: Scan) {
+  const written = unit.pendingWritesTo(rows);
   const { order } = plan;
   const isAfter = (row: AnyRow) => {
-    if (asked.after === undefined || order === undefined) return true;
+    if (request.after === undefined || order === undefined) return true;
     const own = sortKey(rows, order, row);
-    return order.backwards ? own < asked.after : own > asked.after;
+    return order.backwards ? own < request.after : own > request.after;
   };
-  const isMeant = (row: AnyRow) => isAfter(row) && asked.passes(row);
+  const isMatch = (row: AnyRow) => isAfter(row) && request.passes(row);
   if (written.size > 0) {
     const own = await unit.rowsAt(rows, [...written.keys()]);
-    yield own.filter((stored) => stored !== undefined && isMeant(stored.row)) as StoredRow[];
+    yield own.filter((stored) => stored !== undefined && isMatch(stored.row)) as StoredRow[];
   }
-  const wanted = plan.isExact && written.size === 0 ? asked.wanted : undefined;
+  const wanted = plan.isExact && written.size === 0 ? request.wanted : undefined;
   const backwards = plan.isSorted && order?.backwards === true;
-  const ranges = plan.ranges.map((range) => continued(range, plan, asked.after));
+  const ranges = plan.ranges.map((range) => resumeRange(range, plan, request.after));
   for (const range of backwards ? ranges.toReversed() : ranges) {
     const isLookedUp = plan.index !== null;
-    for await (const pairs of pages(unit, rows, range, { backwards, wanted, isLookedUp })) {
+    for await (const pairs of readPages(unit, rows, range, { backwards, wanted, isLookedUp })) {
       const found = await rowsOf(unit, rows, plan, pairs);
-      const isAll = plan.isExact && asked.after === undefined && written.size === 0;
-      yield isAll ? found : found.filter(({ row, pair }) => !written.has(pair.key) && isMeant(row));
+      const allMatch = plan.isExact && request.after === undefined && written.size === 0;
+      yield allMatch
+        ? found
+        : found.filter(({ row, pair }) => !written.has(pair.key) && isMatch(row));
     }
   }
 }
 
 /** Narrows a range to start where the previous page ended. */
-function continued(range: Range, { base, order, isSorted }: Plan, after?: string): Range {
+function resumeRange(range: Range, { base, order, isSorted }: Plan, after?: string): Range {
   if (after === undefined || base === undefined || !isSorted) return range;
-  const place = base + after;
-  if (place < range.key || place > range.to) return range;
-  return order?.backwards ? { key: range.key, to: place } : { key: place, to: range.to };
+  const cursorKey = base + after;
+  if (cursorKey < range.key || cursorKey > range.to) return range;
+  return order?.backwards ? { key: range.key, to: cursorKey } : { key: cursorKey, to: range.to };
 }
 
-async function* pages(
-  unit: Unit,
+async function* readPages(
+  unit: UnitOfWork,
   rows: RowStore,
   { key, to }: Range,
   options: {
@@ -66,9 +68,9 @@ async function* pages(
     readonly wanted: number | undefined;
     readonly isLookedUp: boolean;
   },
-): AsyncGenerator<readonly Pair[]> {
-  const { backwards, wanted = firstPage, isLookedUp } = options;
-  let limit = Math.max(1, Math.min(wanted, longestPage));
+): AsyncGenerator<readonly KeyValuePair[]> {
+  const { backwards, wanted = firstPageRows, isLookedUp } = options;
+  let limit = Math.max(1, Math.min(wanted, maxPageRows));
   let [from, end] = [key, to];
   while (from < end) {
     const range = { key: from, to: end, limit, backwards };
@@ -79,17 +81,22 @@ async function* pages(
     if (backwards) end = last.key;
     else from = `${last.key}\0`;
     const bytes = pairs.reduce((sum, { value }) => sum + value.length + 100, 0);
-    limit = Math.max(1, Math.min(longestPage, Math.floor((pageBytes * pairs.length) / bytes)));
+    limit = Math.max(1, Math.min(maxPageRows, Math.floor((pageBytes * pairs.length) / bytes)));
   }
 }
 
-async function rowsOf(unit: Unit, rows: RowStore, { index }: Plan, pairs: readonly Pair[]) {
+async function rowsOf(
+  unit: UnitOfWork,
+  rows: RowStore,
+  { index }: Plan,
+  pairs: readonly KeyValuePair[],
+) {
   if (index === null) return pairs.map((pair): StoredRow => ({ pair, row: rows.decode(pair) }));
   const keys = pairs.map(({ value }) => rows.rows + value.toString());
   const found = await unit.rowsAt(rows, keys);
   return found
     .map((stored, at) => {
-      if (stored !== undefined || unit.writtenIn(rows).has(keys[at] ?? '')) return stored;
+      if (stored !== undefined || unit.pendingWritesTo(rows).has(keys[at] ?? '')) return stored;
       throw new E2dbError(
         'damaged',
         `The index ${index.name} of ${rows.name} points to a missing row.`,

@@ -1,6 +1,6 @@
 import { E2dbError } from './errors.ts';
-import type { Pair, Write } from './etcd.ts';
-import { afterAll } from './keys.ts';
+import type { KeyValuePair, Write } from './etcd.ts';
+import { maxKeyByte } from './keys.ts';
 import type { SealedValue } from './secrets.ts';
 import type { TableDescription } from './table.ts';
 
@@ -22,7 +22,7 @@ export interface Schema {
 
 export const emptySchema: Schema = { format: 1, tables: {} };
 
-export function schemaFrom(pair: Pair | undefined): Schema {
+export function parseSchema(pair: KeyValuePair | undefined): Schema {
   if (pair === undefined) return emptySchema;
   const schema: Schema = JSON.parse(pair.value.toString());
   if (schema.format === 1) return schema;
@@ -39,13 +39,13 @@ export function sameTable(one: TableDescription, other: TableDescription): boole
  * Returns the writes that delete everything under a table's key prefix. They notify watchers by
  * writing a marker after the last row, at a key that no row can have.
  */
-export function clearing(root: string, folder: string): readonly Write[] {
+export function deleteTableWrites(root: string, folder: string): readonly Write[] {
   const rows = `${root}row/${folder}/`;
   const entries = `${root}index/${folder}/`;
   return [
-    { delete: rows, to: rows + afterAll },
-    { put: rows + afterAll, value: '' },
-    { delete: entries, to: entries + afterAll },
+    { delete: rows, to: rows + maxKeyByte },
+    { put: rows + maxKeyByte, value: '' },
+    { delete: entries, to: entries + maxKeyByte },
     { delete: `${root}removed/${folder}` },
   ];
 }

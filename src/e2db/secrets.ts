@@ -16,14 +16,14 @@ export interface SealedValue {
 }
 
 /** The location that a value is bound to. A value moved elsewhere cannot be decrypted. */
-export type Place = readonly string[];
+export type EncryptionContext = readonly string[];
 
 const nonceBytes = 12;
 const tagBytes = 16;
 
 /** Encrypts and decrypts with keys derived from the given ones. */
 export class Secrets {
-  readonly #use: string;
+  readonly #currentKeyId: string;
   readonly #keys = new Map<string, Buffer>();
   #lookupKey: Buffer | undefined;
 
@@ -34,37 +34,37 @@ export class Secrets {
       }
       this.#keys.set(id, Buffer.from(hkdfSync('sha256', key, '', 'e2db values', 32)));
     }
-    if (!this.#keys.has(use)) throw missing(use);
-    this.#use = use;
+    if (!this.#keys.has(use)) throw missingKeyError(use);
+    this.#currentKeyId = use;
   }
 
   /** The ID of the current key. */
   get use(): string {
-    return this.#use;
+    return this.#currentKeyId;
   }
 
-  seal(plain: string | Buffer, place: Place): SealedValue {
+  seal(plaintext: string | Buffer, context: EncryptionContext): SealedValue {
     const nonce = randomBytes(nonceBytes);
-    const cipher = createCipheriv('aes-256-gcm', this.#key(this.#use), nonce);
-    cipher.setAAD(bound(place, this.#use));
-    const parts = [nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()];
-    return { key: this.#use, sealed: Buffer.concat(parts).toString('base64') };
+    const cipher = createCipheriv('aes-256-gcm', this.#key(this.#currentKeyId), nonce);
+    cipher.setAAD(associatedData(context, this.#currentKeyId));
+    const parts = [nonce, cipher.update(plaintext), cipher.final(), cipher.getAuthTag()];
+    return { key: this.#currentKeyId, sealed: Buffer.concat(parts).toString('base64') };
   }
 
-  open({ key, sealed }: SealedValue, place: Place): Buffer {
+  open({ key, sealed }: SealedValue, context: EncryptionContext): Buffer {
     const bytes = Buffer.from(sealed, 'base64');
     const body = bytes.subarray(nonceBytes, -tagBytes);
     const options = { authTagLength: tagBytes };
     const nonce = bytes.subarray(0, nonceBytes);
     const decipher = createDecipheriv('aes-256-gcm', this.#key(key), nonce, options);
     try {
-      decipher.setAAD(bound(place, key));
+      decipher.setAAD(associatedData(context, key));
       decipher.setAuthTag(bytes.subarray(-tagBytes));
       return Buffer.concat([decipher.update(body), decipher.final()]);
     } catch (cause) {
       throw new E2dbError(
         'encryption',
-        `Cannot decrypt ${place.join(' ')}: the value was changed or moved outside e2db, or ` +
+        `Cannot decrypt ${context.join(' ')}: the value was changed or moved outside e2db, or ` +
           `the key "${key}" has changed.`,
         cause,
       );
@@ -77,25 +77,25 @@ export class Secrets {
   }
 
   /** Returns the index token for a value. It reveals only whether two values are equal. */
-  lookup(value: string, place: Place): string {
-    if (this.#lookupKey === undefined) throw missing(this.#use);
-    const said = JSON.stringify([...place, value]);
-    return createHmac('sha256', this.#lookupKey).update(said).digest('base64url');
+  lookup(value: string, context: EncryptionContext): string {
+    if (this.#lookupKey === undefined) throw missingKeyError(this.#currentKeyId);
+    const payload = JSON.stringify([...context, value]);
+    return createHmac('sha256', this.#lookupKey).update(payload).digest('base64url');
   }
 
   #key(id: string): Buffer {
     const key = this.#keys.get(id);
-    if (key === undefined) throw missing(id);
+    if (key === undefined) throw missingKeyError(id);
     return key;
   }
 }
 
-function missing(id: string): E2dbError {
+function missingKeyError(id: string): E2dbError {
   return new E2dbError('encryption', `The encryption key ${id} was not provided.`);
 }
 
-function bound(place: Place, key: string): Buffer {
-  return Buffer.from(JSON.stringify([...place, key]));
+function associatedData(context: EncryptionContext, key: string): Buffer {
+  return Buffer.from(JSON.stringify([...context, key]));
 }
 
 export function isSealed(json: unknown): json is SealedValue {

@@ -1,8 +1,8 @@
 import type { Catalogue } from './catalogue.ts';
-import { jitter } from './retry.ts';
+import { backOff } from './retry.ts';
 
 /** The maximum block of numbers that a client reserves in advance. */
-const largestBlock = 64;
+const maxBlockSize = 64;
 
 /**
  * A cluster-wide sequence that starts at 1 and never repeats a number. A busy program reserves
@@ -19,10 +19,10 @@ export interface Sequence {
 export class Counter implements Sequence {
   readonly #catalogue: Catalogue;
   readonly #key: string;
-  #free = { next: 1, end: 1 };
-  #block = 1;
+  #reserved = { next: 1, end: 1 };
+  #blockSize = 1;
   #last = { value: 0, at: 0 };
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(catalogue: Catalogue, name: string) {
     this.#catalogue = catalogue;
@@ -35,32 +35,34 @@ export class Counter implements Sequence {
   }
 
   take(count: number): Promise<readonly number[]> {
-    const taken = this.#turn.then(async () => {
+    const taken = this.#queue.then(async () => {
       const numbers: number[] = [];
       while (numbers.length < count) {
-        if (this.#free.next === this.#free.end) await this.#reserve(count - numbers.length, 0);
-        numbers.push(this.#free.next);
-        this.#free.next += 1;
+        if (this.#reserved.next === this.#reserved.end)
+          await this.#reserve(count - numbers.length, 0);
+        numbers.push(this.#reserved.next);
+        this.#reserved.next += 1;
       }
       return numbers;
     });
-    this.#turn = taken.catch(() => undefined);
+    this.#queue = taken.catch(() => undefined);
     return taken;
   }
 
   /** Advances the sequence past a number that the caller has chosen. */
   pass(number: number): Promise<void> {
-    const passed = this.#turn.then(async () => {
+    const advanced = this.#queue.then(async () => {
       if (number > this.#last.value) await this.#reserve(0, number);
-      else if (number >= this.#free.next && number < this.#free.end) this.#free.next = number + 1;
+      else if (number >= this.#reserved.next && number < this.#reserved.end)
+        this.#reserved.next = number + 1;
     });
-    this.#turn = passed.catch(() => undefined);
-    return passed;
+    this.#queue = advanced.catch(() => undefined);
+    return advanced;
   }
 
   async #reserve(count: number, above: number): Promise<void> {
     const key = this.#key;
-    const size = Math.max(count, above > 0 ? 0 : this.#block);
+    const size = Math.max(count, above > 0 ? 0 : this.#blockSize);
     for (let attempt = 0; ; attempt += 1) {
       const first = Math.max(this.#last.value, above) + 1;
       const value = first + size - 1;
@@ -70,14 +72,14 @@ export class Counter implements Sequence {
       }));
       if ('revision' in outcome) {
         this.#last = { value, at: outcome.revision };
-        this.#free = { next: first, end: value + 1 };
-        this.#block = Math.min(largestBlock, this.#block * 2);
+        this.#reserved = { next: first, end: value + 1 };
+        this.#blockSize = Math.min(maxBlockSize, this.#blockSize * 2);
         return;
       }
       const { found } = await this.#catalogue.engine.read([{ key }]);
       const [pair] = found[0]?.pairs ?? [];
       this.#last = { value: Number(pair?.value.toString() ?? 0), at: pair?.modRevision ?? 0 };
-      if (attempt > 1) await jitter(attempt);
+      if (attempt > 1) await backOff(attempt);
     }
   }
 }

@@ -2,13 +2,13 @@ import type { Etcd3, IOptions, IWatchResponse } from 'etcd3';
 import { Observable } from 'rxjs';
 import { E2dbError } from './errors.ts';
 import {
-  type Answer,
   checkToWire,
   type Event,
-  foundFromWire,
   operationToWire,
   pairFromWire,
   type Request,
+  rangeResultFromWire,
+  type TxnResponse,
   toE2dbError,
 } from './etcd.ts';
 import { toBytes } from './keys.ts';
@@ -19,10 +19,10 @@ import { Members } from './members.ts';
  * `E2dbError`. After a failure, the next call goes to a member that works.
  */
 export interface Store {
-  readonly transact: (request: Request) => Promise<Answer>;
+  readonly transact: (request: Request) => Promise<TxnResponse>;
   /** Emits changes from a revision on, without splitting a revision. Fails if the stream ends. */
   readonly watch: (range: Range, fromRevision: number) => Observable<readonly Event[]>;
-  readonly grantLease: (seconds: number) => Promise<Grant>;
+  readonly grantLease: (seconds: number) => Promise<LeaseGrant>;
   /** Resolves to false when the lease has ended. */
   readonly renewLease: (id: string, withinMs: number) => Promise<boolean>;
   readonly revokeLease: (id: string) => Promise<void>;
@@ -34,7 +34,7 @@ export interface Range {
   readonly to: string;
 }
 
-export interface Grant {
+export interface LeaseGrant {
   readonly id: string;
   /** By `performance.now()`. The TTL starts no earlier than this. */
   readonly sentAt: number;
@@ -42,12 +42,12 @@ export interface Grant {
 
 type Endpoints = string | readonly string[] | IOptions;
 
-export const defaultPatienceMs = 15_000;
+export const defaultRetryTimeoutMs = 15_000;
 
 /** Returns a request timeout that leaves time to fail over from a hung member. */
-export function defaultTimeoutMs(etcd: Endpoints, patienceMs: number): number {
+export function defaultTimeoutMs(etcd: Endpoints, retryTimeoutMs: number): number {
   const canFailOver = [optionsOf(etcd).hosts].flat().length > 1;
-  return canFailOver ? Math.min(5_000, Math.max(500, patienceMs / 3)) : 5_000;
+  return canFailOver ? Math.min(5_000, Math.max(500, retryTimeoutMs / 3)) : 5_000;
 }
 
 function optionsOf(etcd: Endpoints): IOptions {
@@ -66,17 +66,17 @@ export function openStore(etcd: Endpoints, timeoutMs: number): Store {
           // A plain range request is faster than a transaction, for both etcd and the client.
           const response_range = await client.kv.range(read.request_range);
           const revision = Number(response_range.header.revision);
-          return { held: true, revision, found: [foundFromWire({ response_range })] };
+          return { held: true, revision, found: [rangeResultFromWire({ response_range })] };
         }
-        const answer = await client.kv.txn({
+        const response = await client.kv.txn({
           compare: checks.map(checkToWire),
           success: success.map(operationToWire),
           failure: failure.map(operationToWire),
         });
         return {
-          held: answer.succeeded,
-          revision: Number(answer.header.revision),
-          found: answer.responses.map(foundFromWire),
+          held: response.succeeded,
+          revision: Number(response.header.revision),
+          found: response.responses.map(rangeResultFromWire),
         };
       }),
     watch: (range, fromRevision) => members.stream((client) => watch(client, range, fromRevision)),
@@ -100,15 +100,15 @@ function watch(client: Etcd3, { key, to }: Range, fromRevision: number) {
   return new Observable<readonly Event[]>((subscriber) => {
     let end = () => {};
     const fail = (thrown: unknown) => subscriber.error(toE2dbError(thrown));
-    const onData = (answer: IWatchResponse) => {
-      if (answer.canceled) fail(reasonOf(answer));
-      else if (answer.events.length > 0) subscriber.next(answer.events.map(eventFromWire));
+    const onData = (response: IWatchResponse) => {
+      if (response.canceled) fail(watchCancelError(response));
+      else if (response.events.length > 0) subscriber.next(response.events.map(eventFromWire));
     };
     // etcd3 refreshes an expired token after a rejected call, but not after a rejected watch.
     const call = client.kv.range({ key: toBytes(key), serializable: true, keys_only: true });
     const opened = call.then(() => client.watchClient.watch());
     opened.then((stream) => {
-      end = () => drop(stream);
+      end = () => closeStream(stream);
       stream.on('data', onData);
       stream.on('error', fail);
       stream.on('end', () => fail(new Error('the watch has ended')));
@@ -122,12 +122,15 @@ function watch(client: Etcd3, { key, to }: Range, fromRevision: number) {
   });
 }
 
-function reasonOf({ compact_revision, cancel_reason: said }: IWatchResponse): E2dbError {
+function watchCancelError({
+  compact_revision,
+  cancel_reason: cancelReason,
+}: IWatchResponse): E2dbError {
   if (compact_revision !== '0') {
     return new E2dbError('compacted', 'etcd has compacted the requested revisions.');
   }
-  if (/permission denied/i.test(said)) return toE2dbError(new Error(said));
-  return new E2dbError('unavailable', `etcd cancelled a watch: ${said}`);
+  if (/permission denied/i.test(cancelReason)) return toE2dbError(new Error(cancelReason));
+  return new E2dbError('unavailable', `etcd cancelled a watch: ${cancelReason}`);
 }
 
 function eventFromWire({ type, kv, prev_kv }: IWatchResponse['events'][number]): Event {
@@ -150,7 +153,7 @@ async function renew(client: Etcd3, id: string, timeoutMs: number): Promise<bool
       stream.write({ ID: id });
     });
   } finally {
-    drop(stream);
+    closeStream(stream);
   }
 }
 
@@ -158,7 +161,7 @@ async function renew(client: Etcd3, id: string, timeoutMs: number): Promise<bool
  * Closes a stream. If it stayed writable, etcd3 would assume that the member had failed, and close
  * the connections of all other calls.
  */
-function drop(stream: { readonly end: () => void; readonly cancel: () => void }): void {
+function closeStream(stream: { readonly end: () => void; readonly cancel: () => void }): void {
   stream.end();
   stream.cancel();
 }

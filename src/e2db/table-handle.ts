@@ -1,12 +1,12 @@
 import type { AnyRow, Columns, KeyOf, NewRowOf, OrderedOf, RowOf } from './columns.ts';
-import { completed } from './columns.ts';
+import { validateRow } from './columns.ts';
 import { E2dbError } from './errors.ts';
 import type { Filter } from './filter.ts';
 import type { Lease } from './lease.ts';
 import { changed, inTxnBatches, Query, type Scope } from './query.ts';
 import type { RowStore } from './row-store.ts';
 import type { Counter } from './sequence.ts';
-import type { Unit } from './unit.ts';
+import type { UnitOfWork } from './unit.ts';
 
 /** The lifetime of a row. By default a new row is permanent, and an update keeps its lifetime. */
 export interface Life {
@@ -20,12 +20,12 @@ export interface Life {
 export class TableHandle<C extends Columns> {
   readonly #scope: Scope;
   readonly #name: string;
-  readonly #numbers: Counter;
+  readonly #sequence: Counter;
 
   constructor(scope: Scope, name: string, numbers: Counter) {
     this.#scope = scope;
     this.#name = name;
-    this.#numbers = numbers;
+    this.#sequence = numbers;
   }
 
   /** Returns the row with this primary key, or undefined. */
@@ -68,7 +68,7 @@ export class TableHandle<C extends Columns> {
   async upsert(row: NewRowOf<C>, life: Life = {}): Promise<RowOf<C>> {
     return this.#write(life, async (unit, lease) => {
       const rows = this.#rows;
-      for (const { row: whole, isCounted } of await this.#complete([row])) {
+      for (const { row: whole, isCounted } of await this.#fillDefaults([row])) {
         const [stored] = await unit.rowsAt(rows, [rows.keyOf(whole)]);
         if (stored === undefined) unit.insert(rows, whole, lease, isCounted);
         else unit.replace(rows, stored, whole, lease);
@@ -109,10 +109,10 @@ export class TableHandle<C extends Columns> {
     return this.#scope.catalogue.rowsOf(this.#name);
   }
 
-  async #insert(given: readonly object[], life: Life): Promise<readonly AnyRow[]> {
-    return inTxnBatches(this.#rows, given, (some) =>
+  async #insert(inputRows: readonly object[], life: Life): Promise<readonly AnyRow[]> {
+    return inTxnBatches(this.#rows, inputRows, (batch) =>
       this.#write(life, async (unit, lease) => {
-        const whole = await this.#complete(some);
+        const whole = await this.#fillDefaults(batch);
         for (const { row, isCounted } of whole) unit.insert(this.#rows, row, lease, isCounted);
         return whole.map(({ row }) => row);
       }),
@@ -120,23 +120,26 @@ export class TableHandle<C extends Columns> {
   }
 
   /** Fills in defaults and auto-incremented primary keys. */
-  async #complete(given: readonly object[]) {
+  async #fillDefaults(inputRows: readonly object[]) {
     const { key, columns } = this.#rows.table;
-    const isOpen = (row: AnyRow) => columns[key]?.traits.counted && row[key] === undefined;
-    const open = given.filter((row) => isOpen(row as AnyRow)).length;
-    const numbers = open === 0 ? [] : [...(await this.#numbers.take(open))];
-    const whole = given.map((row) => {
-      const isCounted = isOpen(row as AnyRow) === true;
+    const needsGeneratedKey = (row: AnyRow) =>
+      columns[key]?.traits.counted && row[key] === undefined;
+    const generatedCount = inputRows.filter((row) => needsGeneratedKey(row as AnyRow)).length;
+    const numbers = generatedCount === 0 ? [] : [...(await this.#sequence.take(generatedCount))];
+    const whole = inputRows.map((row) => {
+      const isCounted = needsGeneratedKey(row as AnyRow) === true;
       const all = isCounted ? { ...row, [key]: numbers.shift() } : row;
-      return { row: completed(this.#name, columns, all), isCounted };
+      return { row: validateRow(this.#name, columns, all), isCounted };
     });
-    const own = whole.filter(({ isCounted }) => columns[key]?.traits.counted && !isCounted);
-    if (own.length > 0)
-      await this.#numbers.pass(Math.max(...own.map(({ row }) => Number(row[key]))));
+    const explicitKeyRows = whole.filter(
+      ({ isCounted }) => columns[key]?.traits.counted && !isCounted,
+    );
+    if (explicitKeyRows.length > 0)
+      await this.#sequence.pass(Math.max(...explicitKeyRows.map(({ row }) => Number(row[key]))));
     return whole;
   }
 
-  #write<T>({ ttlSeconds, lease }: Life, work: (unit: Unit, lease?: string) => Promise<T>) {
+  #write<T>({ ttlSeconds, lease }: Life, work: (unit: UnitOfWork, lease?: string) => Promise<T>) {
     return this.#scope.write(async (unit) =>
       work(unit, ttlSeconds === undefined ? lease?.id : await unit.leaseFor(ttlSeconds)),
     );

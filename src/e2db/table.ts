@@ -47,26 +47,29 @@ export interface Table<C extends Columns = Columns> {
 /** Declares a table. */
 export function table<C extends Columns>(columns: C, options: TableOptions<C> = {}): Table<C> {
   const names = Object.keys(columns);
-  const wrong = names.find((name) => !isName(name));
-  if (wrong !== undefined) throw refused(`${JSON.stringify(wrong)} is not a valid column name.`);
+  const invalidName = names.find((name) => !isName(name));
+  if (invalidName !== undefined)
+    throw refusedError(`${JSON.stringify(invalidName)} is not a valid column name.`);
   const [key, ...more] = names.filter((name) => columns[name]?.traits.primary);
   if (key === undefined || more.length > 0) {
-    throw refused(
+    throw refusedError(
       `A table needs exactly one primary key, but this one has ${key ? more.length + 1 : 0}.`,
     );
   }
   const single = Object.entries(columns)
     .filter(([, { traits }]) => traits.unique || traits.indexed)
-    .map(([name, { traits }]) => indexOf([name], traits.unique === true));
-  const several = [
-    ...(options.unique ?? []).map((of) => indexOf(of, true)),
-    ...(options.indexes ?? []).map((of) => indexOf(of, false)),
+    .map(([name, { traits }]) => makeIndex([name], traits.unique === true));
+  const composite = [
+    ...(options.unique ?? []).map((of) => makeIndex(of, true)),
+    ...(options.indexes ?? []).map((of) => makeIndex(of, false)),
   ];
-  const indexes = [...single, ...several];
-  const twice = indexes.find(({ name }, at) => indexes.findIndex((one) => one.name === name) < at);
-  if (twice !== undefined) throw refused(`The index ${twice.name} is declared twice.`);
+  const indexes = [...single, ...composite];
+  const duplicate = indexes.find(
+    ({ name }, at) => indexes.findIndex((one) => one.name === name) < at,
+  );
+  if (duplicate !== undefined) throw refusedError(`The index ${duplicate.name} is declared twice.`);
   for (const name of [key, ...indexes.flatMap((index) => index.columns)]) {
-    checkSorted(columns, name, key);
+    assertIndexable(columns, name, key);
   }
   const { version = 1, migrate = {} } = options;
   return { columns, key, indexes, version, migrate };
@@ -77,26 +80,26 @@ export function isName(name: string): boolean {
   return /^[A-Za-z][A-Za-z0-9_-]{0,62}$/.test(name) && !(name in Object.prototype);
 }
 
-function refused(message: string): E2dbError {
+function refusedError(message: string): E2dbError {
   return new E2dbError('refused', message);
 }
 
-function indexOf(columns: readonly string[], unique: boolean): Index {
+function makeIndex(columns: readonly string[], unique: boolean): Index {
   return { name: columns.join('+'), columns, unique };
 }
 
-function checkSorted(columns: Columns, name: string, key: string): void {
+function assertIndexable(columns: Columns, name: string, key: string): void {
   const column = Object.hasOwn(columns, name) ? columns[name] : undefined;
   if (column === undefined)
-    throw refused(`An index refers to the column ${name}, which does not exist.`);
+    throw refusedError(`An index refers to the column ${name}, which does not exist.`);
   if (column.kind.toKey === undefined) {
-    throw refused(
+    throw refusedError(
       `${name} cannot be a primary key or indexed, because ${column.kind.name} values have no ` +
         'order.',
     );
   }
   if (name === key && (column.traits.encrypted || column.traits.optional)) {
-    throw refused(`The primary key ${name} cannot be encrypted or optional.`);
+    throw refusedError(`The primary key ${name} cannot be encrypted or optional.`);
   }
 }
 
@@ -129,11 +132,11 @@ function describeColumns(columns: Columns): Record<string, ColumnDescription> {
   return Object.fromEntries(
     sorted.map(([name, { kind, traits }]) => {
       const { optional, encrypted, primary, counted } = traits;
-      const said = Object.entries({ optional, encrypted, primary, counted });
+      const flags = Object.entries({ optional, encrypted, primary, counted });
       const inner = kind.inner && { inner: describeColumns(kind.inner as Columns) };
       return [
         name,
-        { type: kind.name, ...Object.fromEntries(said.filter(([, is]) => is)), ...inner },
+        { type: kind.name, ...Object.fromEntries(flags.filter(([, is]) => is)), ...inner },
       ];
     }),
   );
@@ -161,8 +164,8 @@ function columnsOf(described: TableDescription['columns']): Columns {
     Object.entries(described).map(([name, { type, inner = {}, ...traits }]) => {
       const nested = columnsOf(inner);
       const { of } = nested;
-      const made = type === 'list' && of ? listKind(of) : objectKind(nested);
-      return [name, new Column(kinds[type] ?? made, traits)];
+      const nestedKind = type === 'list' && of ? listKind(of) : objectKind(nested);
+      return [name, new Column(kinds[type] ?? nestedKind, traits)];
     }),
   );
 }

@@ -1,15 +1,21 @@
 import type { Catalogue } from './catalogue.ts';
 import type { AnyRow } from './columns.ts';
 import { type Commit, type Failure, maxTxnOperations } from './engine.ts';
-import { Changed, E2dbError } from './errors.ts';
-import { type Check, type Found, isLeaseGone, type Pair, type Read } from './etcd.ts';
+import { E2dbError, StaleReadError } from './errors.ts';
+import { type Check, isLeaseGone, type KeyValuePair, type RangeResult, type Read } from './etcd.ts';
 import type { RowStore } from './row-store.ts';
-import { type Claims, type Pending, type StoredRow, taken, writesOf } from './writes.ts';
+import {
+  buildWrites,
+  type PendingWrite,
+  type StoredRow,
+  taken,
+  type UniqueKeyClaims,
+} from './writes.ts';
 
-const nothing: ReadonlyMap<string, undefined> = new Map();
+const noWrites: ReadonlyMap<string, undefined> = new Map();
 
 /** A key that was read individually, not as part of a range. */
-interface Point {
+interface KeyRead {
   readonly rows: RowStore;
   /** The revision of its last change, or 0 if the key did not exist. */
   readonly at: number;
@@ -21,15 +27,15 @@ interface Point {
  * A unit of work. It reads at one revision and buffers its writes. The commit is one etcd
  * transaction, which succeeds only if nothing that was read has changed.
  */
-export class Unit {
+export class UnitOfWork {
   readonly #catalogue: Catalogue;
   /** False for read-only use. No commit checks the reads then, so they are not tracked. */
-  readonly #isChecked: boolean;
+  readonly #tracksReads: boolean;
   /** Checks that every commit adds for the lock that the work runs under. */
-  readonly #holds: readonly Check[];
-  readonly #points = new Map<string, Point>();
+  readonly #lockChecks: readonly Check[];
+  readonly #keyReads = new Map<string, KeyRead>();
   readonly #ranges: RangeRead[] = [];
-  readonly #pending = new Map<string, Pending>();
+  readonly #pending = new Map<string, PendingWrite>();
   /** The tables that are known to exist at this unit's revision. */
   readonly #confirmed = new Set<RowStore>();
   /** The leases for rows with `ttlSeconds`, by TTL. */
@@ -39,12 +45,12 @@ export class Unit {
   #revision: number | undefined;
   /** The pending first read, which determines the revision. */
   #firstRead: Promise<unknown> | undefined;
-  #isOver = false;
+  #isFinished = false;
 
-  constructor(catalogue: Catalogue, isChecked: boolean, holds: readonly Check[] = []) {
+  constructor(catalogue: Catalogue, tracksReads: boolean, lockChecks: readonly Check[] = []) {
     this.#catalogue = catalogue;
-    this.#isChecked = isChecked;
-    this.#holds = holds;
+    this.#tracksReads = tracksReads;
+    this.#lockChecks = lockChecks;
   }
 
   /** The revision of all reads. Undefined before the first read. */
@@ -62,10 +68,10 @@ export class Unit {
     );
     for (const [at, key] of missing.entries()) {
       const pair = results[at]?.pairs[0];
-      this.#keep(rows, key, pair);
+      this.#trackRead(rows, key, pair);
       if (pair !== undefined) found.set(key, { pair, row: rows.decode(pair) });
     }
-    return keys.map((key) => found.get(key) ?? this.#written(key));
+    return keys.map((key) => found.get(key) ?? this.#pendingRow(key));
   }
 
   /**
@@ -76,35 +82,35 @@ export class Unit {
     rows: RowStore,
     read: Read & { readonly to: string },
     isLookedUp = false,
-  ): Promise<Found> {
-    const { only, ...whole } = read;
+  ): Promise<RangeResult> {
+    const { only, ...fullRead } = read;
     // A count does not show which keys have a lease. Since etcd 3.7, keys-only reads do not either.
-    const asked = this.#isChecked ? whole : read;
-    const [found = { pairs: [], count: 0 }] = await this.#read(rows, [asked]);
-    if (!this.#isChecked) return found;
+    const request = this.#tracksReads ? fullRead : read;
+    const [found = { pairs: [], count: 0 }] = await this.#read(rows, [request]);
+    if (!this.#tracksReads) return found;
     const last = found.pairs.at(-1);
-    const isCut = last !== undefined && found.count > found.pairs.length;
+    const isTruncated = last !== undefined && found.count > found.pairs.length;
     const { key, to } = read;
-    if (!isCut) this.#ranges.push({ rows, key, to });
+    if (!isTruncated) this.#ranges.push({ rows, key, to });
     else if (read.backwards) this.#ranges.push({ rows, key: last.key, to });
     else this.#ranges.push({ rows, key, to: `${last.key}\0` });
     // An index entry expires with its row, and that row is checked individually.
     const leased = isLookedUp ? [] : found.pairs.filter(({ lease }) => lease !== '0');
-    for (const pair of leased) this.#keep(rows, pair.key, pair);
+    for (const pair of leased) this.#trackRead(rows, pair.key, pair);
     return found;
   }
 
-  #keep(rows: RowStore, key: string, pair: Pair | undefined): void {
-    if (!this.#isChecked) return;
+  #trackRead(rows: RowStore, key: string, pair: KeyValuePair | undefined): void {
+    if (!this.#tracksReads) return;
     const isLeased = pair !== undefined && pair.lease !== '0';
-    this.#points.set(key, { rows, at: pair?.modRevision ?? 0, isLeased });
+    this.#keyReads.set(key, { rows, at: pair?.modRevision ?? 0, isLeased });
   }
 
   /** Returns the rows that this unit wrote to a table. Deleted rows map to undefined. */
-  writtenIn(rows: RowStore): ReadonlyMap<string, AnyRow | undefined> {
-    if (this.#pending.size === 0) return nothing;
-    const own = [...this.#pending].filter(([, pending]) => pending.rows.name === rows.name);
-    return new Map(own.map(([key, { after }]) => [key, after]));
+  pendingWritesTo(rows: RowStore): ReadonlyMap<string, AnyRow | undefined> {
+    if (this.#pending.size === 0) return noWrites;
+    const tableWrites = [...this.#pending].filter(([, pending]) => pending.rows.name === rows.name);
+    return new Map(tableWrites.map(([key, { after }]) => [key, after]));
   }
 
   /** Returns a lease that expires after `seconds`. Each attempt of a transaction gets its own. */
@@ -120,7 +126,7 @@ export class Unit {
 
   /** Writes a row that must not exist yet. */
   insert(rows: RowStore, row: AnyRow, lease?: string, isCounted = false): void {
-    this.#expectOpen();
+    this.#assertOpen();
     const key = rows.keyOf(row);
     const pending = this.#pending.get(key);
     if (pending?.after !== undefined) throw taken(rows, [rows.table.key], row);
@@ -130,7 +136,7 @@ export class Unit {
 
   /** Replaces or deletes a row that was read. It keeps its lease unless a new one is given. */
   replace(rows: RowStore, stored: StoredRow, after: AnyRow | undefined, lease?: string): void {
-    this.#expectOpen();
+    this.#assertOpen();
     const { key, lease: old } = stored.pair;
     const pending = this.#pending.get(key);
     const kept = pending === undefined ? old : pending.lease;
@@ -140,57 +146,59 @@ export class Unit {
 
   /** Commits atomically. Throws `Changed` if the work must run again. */
   async commit(): Promise<void> {
-    this.#isOver = true;
+    this.#isFinished = true;
     const written = new Set([...this.#pending.values()].map(({ rows }) => rows));
-    const isMoving = ({ name }: RowStore) => this.#catalogue.schema.tables[name]?.moving;
-    let claims: Claims = new Map();
+    const isMigrating = ({ name }: RowStore) => this.#catalogue.schema.tables[name]?.moving;
+    let claims: UniqueKeyClaims = new Map();
     const prepare = (): Commit | undefined => {
-      if ([...written].some(isMoving)) return undefined;
+      if ([...written].some(isMigrating)) return undefined;
       for (const rows of [...written, ...this.#confirmed]) this.#catalogue.expect(rows);
-      const prepared = writesOf(this.#pending);
+      const prepared = buildWrites(this.#pending);
       claims = prepared.claims;
       return { checks: this.#checks(claims), writes: prepared.writes };
     };
     while (written.size > 0) {
-      const outcome = await this.#catalogue.commit(prepare).catch((problem) => {
-        if (!isLeaseGone(problem) || performance.now() < this.#expiresAt) throw problem;
+      const outcome = await this.#catalogue.commit(prepare).catch((error) => {
+        if (!isLeaseGone(error) || performance.now() < this.#expiresAt) throw error;
         const message =
           'The transaction was not applied: it took longer than the ttlSeconds of a row.';
-        throw new E2dbError('unavailable', message, problem);
+        throw new E2dbError('unavailable', message, error);
       });
       if (outcome === undefined) {
-        for (const { name } of written) await this.#catalogue.untilStill(name);
-      } else if ('failed' in outcome) this.#explain(outcome.failed, claims);
+        for (const { name } of written) await this.#catalogue.waitForMigration(name);
+      } else if ('failed' in outcome) this.#throwCommitError(outcome.failed, claims);
       else return;
     }
   }
 
-  #expectOpen(): void {
-    if (!this.#isOver) return;
+  #assertOpen(): void {
+    if (!this.#isFinished) return;
     throw new E2dbError(
       'refused',
       'The transaction has already finished. Check for a missing await.',
     );
   }
 
-  #explain(failed: readonly Failure[], claims: Claims): never {
-    if (failed.some(({ check }) => this.#holds.includes(check))) {
+  #throwCommitError(failed: readonly Failure[], claims: UniqueKeyClaims): never {
+    if (failed.some(({ check }) => this.#lockChecks.includes(check))) {
       throw new E2dbError('lock-lost', 'The lock was lost before the transaction was committed.');
     }
     // A stale read takes priority over a taken key, because a retry may write something else.
     const isTaken = failed.every(
-      ({ check }) => 'at' in check && claims.has(check.key) && !this.#points.has(check.key),
+      ({ check }) => 'at' in check && claims.has(check.key) && !this.#keyReads.has(check.key),
     );
     const claim = isTaken ? claims.get(failed[0]?.check.key ?? '') : undefined;
-    throw claim?.() ?? new Changed('Another client changed data that the transaction had read.');
+    throw (
+      claim?.() ?? new StaleReadError('Another client changed data that the transaction had read.')
+    );
   }
 
-  #checks(claims: Claims): readonly Check[] {
-    for (const [key, claim] of claims) if (this.#points.get(key)?.at) throw claim();
-    const free = [...claims.keys()].filter((key) => !this.#points.has(key));
-    const always = [...this.#holds, ...free.map((key) => ({ key, at: 0 }))];
-    const room = maxTxnOperations - always.length - this.#ranges.length - 3;
-    const { points, ranges } = joined([...this.#points], room);
+  #checks(claims: UniqueKeyClaims): readonly Check[] {
+    for (const [key, claim] of claims) if (this.#keyReads.get(key)?.at) throw claim();
+    const free = [...claims.keys()].filter((key) => !this.#keyReads.has(key));
+    const always = [...this.#lockChecks, ...free.map((key) => ({ key, at: 0 }))];
+    const availableChecks = maxTxnOperations - always.length - this.#ranges.length - 3;
+    const { points, ranges } = mergeKeyReads([...this.#keyReads], availableChecks);
     const all = [...this.#ranges, ...ranges];
     // A range check cannot detect deleted keys.
     const removals = new Set(all.map(({ rows }) => rows.removals));
@@ -203,7 +211,7 @@ export class Unit {
     ];
   }
 
-  #written(key: string): StoredRow | undefined {
+  #pendingRow(key: string): StoredRow | undefined {
     const pending = this.#pending.get(key);
     if (pending?.after === undefined) return undefined;
     const before = typeof pending.before === 'object' ? pending.before.pair : undefined;
@@ -214,16 +222,16 @@ export class Unit {
     };
   }
 
-  async #read(rows: RowStore, reads: readonly Read[]): Promise<readonly Found[]> {
+  async #read(rows: RowStore, reads: readonly Read[]): Promise<readonly RangeResult[]> {
     const first = await this.#readSlice(rows, reads.slice(0, maxTxnOperations));
-    const others: Promise<readonly Found[]>[] = [];
+    const others: Promise<readonly RangeResult[]>[] = [];
     for (let at = maxTxnOperations; at < reads.length; at += maxTxnOperations) {
       others.push(this.#readSlice(rows, reads.slice(at, at + maxTxnOperations)));
     }
     return others.length === 0 ? first : [first, ...(await Promise.all(others))].flat();
   }
 
-  async #readSlice(rows: RowStore, reads: readonly Read[]): Promise<readonly Found[]> {
+  async #readSlice(rows: RowStore, reads: readonly Read[]): Promise<readonly RangeResult[]> {
     if (reads.length === 0) return [];
     // All reads use the revision of the first one, including reads that run concurrently with it.
     while (this.#revision === undefined && this.#firstRead !== undefined) await this.#firstRead;
@@ -237,8 +245,9 @@ export class Unit {
     }
     const { revision: now, found } = await answer;
     this.#revision ??= now;
-    const isThere = found.some(({ count }) => count > 0);
-    if (!isThere && !this.#confirmed.has(rows)) await this.#catalogue.confirm(rows, this.#revision);
+    const foundAny = found.some(({ count }) => count > 0);
+    if (!foundAny && !this.#confirmed.has(rows))
+      await this.#catalogue.confirm(rows, this.#revision);
     this.#confirmed.add(rows);
     return found;
   }
@@ -251,8 +260,8 @@ interface RangeRead {
 }
 
 /** Merges the individual reads of each table into one range check, if there are too many. */
-function joined(all: readonly (readonly [string, Point])[], room: number) {
-  if (all.length <= room) return { points: all, ranges: [] };
+function mergeKeyReads(all: readonly (readonly [string, KeyRead])[], availableChecks: number) {
+  if (all.length <= availableChecks) return { points: all, ranges: [] };
   const points = all.filter(([, { isLeased }]) => isLeased);
   const byTable = new Map<RowStore, string[]>();
   for (const [key, { rows, isLeased }] of all) {

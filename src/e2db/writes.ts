@@ -1,16 +1,16 @@
 import type { AnyRow } from './columns.ts';
-import { Changed, E2dbError } from './errors.ts';
-import type { Pair, Write } from './etcd.ts';
+import { E2dbError, StaleReadError } from './errors.ts';
+import type { KeyValuePair, Write } from './etcd.ts';
 import type { RowStore } from './row-store.ts';
 
 /** A row with its etcd metadata. */
 export interface StoredRow {
   readonly row: AnyRow;
-  readonly pair: Pair;
+  readonly pair: KeyValuePair;
 }
 
 /** A pending change to a row. */
-export interface Pending {
+export interface PendingWrite {
   readonly rows: RowStore;
   /** The previous row. `unread` means that it must not exist, which the commit checks. */
   readonly before: StoredRow | undefined | 'unread';
@@ -23,10 +23,10 @@ export interface Pending {
 }
 
 /** Keys that must not exist, each with the error to throw if it does. */
-export type Claims = ReadonlyMap<string, () => Error>;
+export type UniqueKeyClaims = ReadonlyMap<string, () => Error>;
 
 /** The changes to a row's keys. */
-interface Step extends Pending {
+interface RowKeyChange extends PendingWrite {
   readonly key: string;
   /** The row's index entries before the commit. */
   readonly old: readonly string[];
@@ -35,11 +35,11 @@ interface Step extends Pending {
 }
 
 /** Returns the writes for these rows and their index entries, and the keys that must be free. */
-export function writesOf(pending: ReadonlyMap<string, Pending>): {
+export function buildWrites(pending: ReadonlyMap<string, PendingWrite>): {
   readonly writes: readonly Write[];
-  readonly claims: Claims;
+  readonly claims: UniqueKeyClaims;
 } {
-  const steps = [...pending].map(([key, one]): Step => {
+  const steps = [...pending].map(([key, one]): RowKeyChange => {
     const { rows, before, after } = one;
     const old = typeof before === 'object' ? rows.entriesOf(before.row) : [];
     return { ...one, key, old, now: after === undefined ? [] : rows.entriesOf(after) };
@@ -52,65 +52,70 @@ export function writesOf(pending: ReadonlyMap<string, Pending>): {
   const claims = new Map<string, () => Error>();
   const puts = new Map<string, Write>();
   for (const step of steps) put(step, { gone, claims, puts });
-  const left = [...gone].filter((key) => !puts.has(key));
-  const marks = new Set<string>();
+  const deletedKeys = [...gone].filter((key) => !puts.has(key));
+  const markerKeys = new Set<string>();
   for (const step of steps) {
     const { rows } = step;
-    const isLeft = left.some((key) => key.startsWith(rows.rows) || key.startsWith(rows.entries));
-    if (isLeft || gainsLease(step)) marks.add(rows.removals);
+    const hasDeletion = deletedKeys.some(
+      (key) => key.startsWith(rows.rows) || key.startsWith(rows.entries),
+    );
+    if (hasDeletion || gainsLease(step)) markerKeys.add(rows.removals);
   }
   const writes = [
-    ...left.map((key) => ({ delete: key })),
+    ...deletedKeys.map((key) => ({ delete: key })),
     ...puts.values(),
-    ...[...marks].map((mark) => ({ put: mark, value: '' })),
+    ...[...markerKeys].map((markerKey) => ({ put: markerKey, value: '' })),
   ];
   return { writes, claims };
 }
 
 /** A row that gains a lease can expire unnoticed, so earlier readers must get a conflict now. */
-function gainsLease({ before, after, lease = '0' }: Step): boolean {
+function gainsLease({ before, after, lease = '0' }: RowKeyChange): boolean {
   return (
     after !== undefined && typeof before === 'object' && before.pair.lease === '0' && lease !== '0'
   );
 }
 
-interface Written {
+interface WriteSet {
   readonly gone: ReadonlySet<string>;
   readonly claims: Map<string, () => Error>;
   readonly puts: Map<string, Write>;
 }
 
-function put({ key, rows, before, after, old, now, ...step }: Step, all: Written): void {
-  if (before === 'unread') all.claims.set(key, () => keyTaken(rows, step));
+function put({ key, rows, before, after, old, now, ...step }: RowKeyChange, all: WriteSet): void {
+  if (before === 'unread') all.claims.set(key, () => primaryKeyConflict(rows, step));
   if (after === undefined) return;
   const lease = step.lease === '0' ? undefined : step.lease;
   const isLeaseNew = typeof before === 'object' && before.pair.lease !== (lease ?? '0');
   all.puts.set(key, { put: key, value: rows.encode(after), lease });
-  const place = key.slice(rows.rows.length);
+  const rowKeySuffix = key.slice(rows.rows.length);
   for (const [at, entry] of now.entries()) {
     const isOld = old.includes(entry);
     if (isOld && !isLeaseNew) continue;
     const claim = () => taken(rows, rows.table.indexes[at]?.columns ?? [], after);
     if (all.puts.has(entry)) throw claim();
-    all.puts.set(entry, { put: entry, value: place, lease });
+    all.puts.set(entry, { put: entry, value: rowKeySuffix, lease });
     // An entry that another row releases in the same commit is free.
     if (!isOld && !all.gone.has(entry)) all.claims.set(entry, claim);
   }
 }
 
-function keyTaken(rows: RowStore, { inserted, isCounted }: Partial<Pending>): Error {
+function primaryKeyConflict(rows: RowStore, { inserted, isCounted }: Partial<PendingWrite>): Error {
   if (!isCounted) return taken(rows, [rows.table.key], inserted ?? {});
-  return new Changed(
+  return new StaleReadError(
     'The generated primary key is already used by a row that was inserted with an explicit key.',
   );
 }
 
 /** Returns the error for a duplicate value in these columns. */
 export function taken(rows: RowStore, columns: readonly string[], row: AnyRow): E2dbError {
-  const said = columns.map((name) => {
+  const descriptions = columns.map((name) => {
     const column = rows.table.columns[name];
     if (column?.traits.encrypted) return `the same ${name}`;
     return `the ${name} ${JSON.stringify(column?.kind.toJson(row[name] as never))}`;
   });
-  return new E2dbError('exists', `${rows.name} already has a row with ${said.join(' and ')}.`);
+  return new E2dbError(
+    'exists',
+    `${rows.name} already has a row with ${descriptions.join(' and ')}.`,
+  );
 }

@@ -27,14 +27,14 @@ export function isDiskUnwritable(problem: unknown): boolean {
  * Wraps a file system error in `E2D_DISK` with a remedy, and returns anything else unchanged. The
  * message names `folder` if the system error has no path.
  */
-export function explainDiskTrouble(thrown: unknown, folder?: string): unknown {
+export function explainDiskError(thrown: unknown, directory?: string): unknown {
   if (!(thrown instanceof Error) || thrown instanceof E2dError) return thrown;
   const { code = '', path } = thrown as NodeJS.ErrnoException;
   const remedy = remedies[code];
   // A forbidden port gives the same errno, but without a path.
-  const isOfFiles = path !== undefined || !['EACCES', 'EPERM'].includes(code);
-  if (remedy === undefined || !isOfFiles) return thrown;
-  const where = path === undefined && folder !== undefined ? ` in ${folder}` : '';
+  const isFileError = path !== undefined || !['EACCES', 'EPERM'].includes(code);
+  if (remedy === undefined || !isFileError) return thrown;
+  const where = path === undefined && directory !== undefined ? ` in ${directory}` : '';
   return new E2dError(`Cannot read or write a file${where}: ${textOf(thrown)}.`, {
     code: 'E2D_DISK',
     remedy,

@@ -1,4 +1,4 @@
-const steering = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
+const controlCharacters = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 const controlCharactersExceptNewline = /(?!\n)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 /**
  * Matches the escape character by its class, because a regex must not contain control characters.
@@ -12,8 +12,8 @@ export const namePattern = /^\P{Cc}{0,256}$/u;
  * Makes untrusted text safe within a line. Replaces control and format characters, including line
  * breaks, with `?`.
  */
-export function harmless(text: string): string {
-  return text.replace(steering, '?');
+export function sanitize(text: string): string {
+  return text.replace(controlCharacters, '?');
 }
 
 /**
@@ -32,12 +32,12 @@ export function sanitizeOutput(text: string): string {
   return text.replace(controlCharactersExceptOwn, (_, own?: string) => own ?? '?');
 }
 
-/** Truncates untrusted text after `mostCharacters`, and marks the cut with `…`. */
-export function shortened(text: string, mostCharacters: number): string {
-  return text.length <= mostCharacters ? text : `${text.slice(0, mostCharacters)}…`;
+/** Truncates untrusted text after `maxCharacters`, and marks the cut with `…`. */
+export function truncateText(text: string, maxCharacters: number): string {
+  return text.length <= maxCharacters ? text : `${text.slice(0, maxCharacters)}…`;
 }
 
 /** Quotes a text so that a shell takes it as one word. */
-export function shellWord(text: string): string {
+export function shellQuote(text: string): string {
   return /^[\w@%+=:,./~-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

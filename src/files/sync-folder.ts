@@ -1,16 +1,16 @@
 import { open } from 'node:fs/promises';
 
 /** Fsyncs a directory, so that its entries survive a power loss. */
-export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
+export async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, 'r');
   try {
-    await folder.sync();
+    await directory.sync();
   } catch (error) {
     // Some network file systems neither support nor need this.
     const { code = '' } = error as NodeJS.ErrnoException;
     if (!/^(EINVAL|ENOTSUP|EOPNOTSUPP|ENOSYS)$/.test(code)) throw error;
   } finally {
-    await folder.close();
+    await directory.close();
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Timers } from '../clock/clock.ts';
 
-export interface AllowanceLimits {
+export interface TokenBucketLimits {
   /** The most that is available at once. */
   readonly burst: number;
   /** The refill rate. */
@@ -8,34 +8,34 @@ export interface AllowanceLimits {
 }
 
 /** A token bucket: a budget of work that refills over time. */
-export class Allowance {
+export class TokenBucket {
   readonly #clock: Pick<Timers, 'nowMs'>;
-  readonly #limits: AllowanceLimits;
-  #left: number;
-  #countedAtMs: number;
+  readonly #limits: TokenBucketLimits;
+  #tokens: number;
+  #refilledAtMs: number;
 
-  constructor(clock: Pick<Timers, 'nowMs'>, limits: AllowanceLimits) {
+  constructor(clock: Pick<Timers, 'nowMs'>, limits: TokenBucketLimits) {
     this.#clock = clock;
     this.#limits = limits;
-    this.#left = limits.burst;
-    this.#countedAtMs = clock.nowMs();
+    this.#tokens = limits.burst;
+    this.#refilledAtMs = clock.nowMs();
   }
 
   get isSpent(): boolean {
-    return this.#count() <= 0;
+    return this.#refill() <= 0;
   }
 
   /** Spends `amount`. The balance may become negative. */
   spend(amount: number): void {
-    this.#left = this.#count() - amount;
+    this.#tokens = this.#refill() - amount;
   }
 
-  #count(): number {
+  #refill(): number {
     const nowMs = this.#clock.nowMs();
-    const back = ((nowMs - this.#countedAtMs) / 1000) * this.#limits.perSecond;
-    this.#countedAtMs = nowMs;
-    this.#left = Math.min(this.#limits.burst, this.#left + back);
-    return this.#left;
+    const refilled = ((nowMs - this.#refilledAtMs) / 1000) * this.#limits.perSecond;
+    this.#refilledAtMs = nowMs;
+    this.#tokens = Math.min(this.#limits.burst, this.#tokens + refilled);
+    return this.#tokens;
   }
 }
 

@@ -1,6 +1,6 @@
 import { type Random, randomIndex } from './random.ts';
 
-export interface AnswerHandlers {
+export interface AckHandlers {
   onAck(payload: Uint8Array | null): void;
   onNack?(): void;
 }
@@ -11,8 +11,8 @@ const SEQ_NO_SPACE = 2 ** 32;
  * The sequence numbers that await an ack. Answers to other numbers are dropped. The numbers are
  * random, so that a replayed ack matches no current ping.
  */
-export class AwaitedAnswers {
-  readonly #waiting = new Map<number, AnswerHandlers>();
+export class PendingAcks {
+  readonly #waiting = new Map<number, AckHandlers>();
   readonly #random: Random;
 
   constructor(random: Random) {
@@ -20,7 +20,7 @@ export class AwaitedAnswers {
   }
 
   /** Returns a new sequence number. Its answers go to `handlers` until it is dropped. */
-  expect(handlers: AnswerHandlers): number {
+  expect(handlers: AckHandlers): number {
     let seqNo = randomIndex(this.#random, SEQ_NO_SPACE);
     while (this.#waiting.has(seqNo)) seqNo = (seqNo + 1) % SEQ_NO_SPACE;
     this.#waiting.set(seqNo, handlers);

@@ -9,7 +9,7 @@ export function adjustedScore(score: number, delta: number, maxMultiplier: numbe
 /**
  * Returns the change in our health score after a probe. A missing nack suggests a local problem.
  */
-export function probeVerdictDelta(probe: {
+export function probeScoreDelta(probe: {
   readonly acknowledged: boolean;
   readonly nacksExpected: number;
   readonly nacksReceived: number;

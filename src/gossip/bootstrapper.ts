@@ -1,22 +1,22 @@
 import { formatAddress, type SocketAddress } from './address.ts';
 import type { AddressResolver } from './address-resolver.ts';
 import { backOffMs } from './back-off.ts';
-import type { Foundation } from './foundation.ts';
+import type { CoreParts } from './foundation.ts';
 import { isGone, type MemberRecord, sameAddress } from './member-record.ts';
 import type { Membership } from './membership.ts';
 import type { PushPullNode } from './messages.ts';
 import { socketAddressOf } from './packet-port.ts';
 import { jittered } from './random.ts';
-import type { StateExchange, Told } from './state-exchange.ts';
+import type { RemoteAliveNodes, StateExchange } from './state-exchange.ts';
 
-const JITTER_SHARE = 0.2;
+const JITTER_FRACTION = 0.2;
 /**
  * An unresponsive address is reported after this many failed attempts. They take six seconds while
  * no other node is known, and almost a minute otherwise.
  */
 const ATTEMPTS_BEFORE_WARNING = 7;
 
-export interface BootstrapperDeps extends Foundation {
+export interface BootstrapperDeps extends CoreParts {
   readonly membership: Membership;
   readonly resolver: AddressResolver;
   readonly exchange: StateExchange;
@@ -46,7 +46,7 @@ interface Attempt {
    * The live nodes that the responder knows, including itself. Null if nothing answered. Empty if
    * no request was needed because a live peer is already known there.
    */
-  readonly told: Told;
+  readonly told: RemoteAliveNodes;
 }
 
 /**
@@ -57,17 +57,17 @@ interface Attempt {
  */
 export class Bootstrapper {
   readonly #deps: BootstrapperDeps;
-  readonly #given: readonly Contact[];
-  #sought: readonly Contact[] = [];
+  readonly #configured: readonly Contact[];
+  #discovered: readonly Contact[] = [];
   #phase: 'new' | 'running' | 'stopped' = 'new';
 
   constructor(deps: BootstrapperDeps, addresses: readonly string[]) {
     this.#deps = deps;
-    this.#given = [...new Set(addresses)].map(contactAt);
+    this.#configured = [...new Set(addresses)].map(newContact);
   }
 
   get #contacts(): readonly Contact[] {
-    return [...this.#given, ...this.#sought];
+    return [...this.#configured, ...this.#discovered];
   }
 
   start(): void {
@@ -78,11 +78,11 @@ export class Bootstrapper {
   /** Also looks for nodes at these addresses. They replace the addresses of the previous call. */
   seek(addresses: readonly string[]): void {
     const wanted = new Set(addresses);
-    for (const { text } of this.#given) wanted.delete(text);
-    const kept = this.#sought.filter(({ text }) => wanted.delete(text));
-    const added = [...wanted].map(contactAt);
-    for (const contact of this.#sought) if (!kept.includes(contact)) this.#cancel(contact);
-    this.#sought = [...kept, ...added];
+    for (const { text } of this.#configured) wanted.delete(text);
+    const kept = this.#discovered.filter(({ text }) => wanted.delete(text));
+    const added = [...wanted].map(newContact);
+    for (const contact of this.#discovered) if (!kept.includes(contact)) this.#cancel(contact);
+    this.#discovered = [...kept, ...added];
     if (this.#phase === 'running') for (const contact of added) this.#attempt(contact);
   }
 
@@ -98,7 +98,7 @@ export class Bootstrapper {
    */
   silent(): readonly string[] {
     return this.#contacts
-      .filter(({ attempts }) => attempts?.some((one) => !this.#isHeard(one)) ?? true)
+      .filter(({ attempts }) => attempts?.some((one) => !this.#hasLivePeer(one)) ?? true)
       .map(({ text }) => text);
   }
 
@@ -118,11 +118,11 @@ export class Bootstrapper {
   #attempt(contact: Contact): void {
     contact.timer = undefined;
     contact.busy = true;
-    void this.#reachMissing(contact).then((nobodyMissing) => {
+    void this.#joinMissing(contact).then((allJoined) => {
       contact.busy = false;
-      const settled = nobodyMissing && !this.#isAlone() && !this.#deps.membership.isContested();
+      const settled = allJoined && !this.#isAlone() && !this.#deps.membership.isContested();
       contact.failures = settled ? 0 : contact.failures + 1;
-      this.#tell(contact);
+      this.#reportUnresponsive(contact);
       this.#schedule(contact);
     });
   }
@@ -131,7 +131,7 @@ export class Bootstrapper {
    * Tries to join all missing nodes at the address. Resolves to true if none is left. Never
    * rejects.
    */
-  async #reachMissing(contact: Contact): Promise<boolean> {
+  async #joinMissing(contact: Contact): Promise<boolean> {
     const { resolver } = this.#deps;
     const found = await resolver.resolve(contact.text);
     if (this.#phase === 'stopped') return true;
@@ -150,8 +150,8 @@ export class Bootstrapper {
    * Reports an address that stays unresponsive, and clears the report when it answers. The report
    * is delayed, because nodes are started one after another.
    */
-  #tell(contact: Contact): void {
-    if (!this.#given.includes(contact)) return;
+  #reportUnresponsive(contact: Contact): void {
+    if (!this.#configured.includes(contact)) return;
     const { text, failures, attempts } = contact;
     const { problems, table } = this.#deps;
     if (attempts?.every(hasAnswer)) problems.clear('silentAddress', text);
@@ -175,7 +175,7 @@ export class Bootstrapper {
    * Returns true if a live peer or this node is at the address. A peer may be known by another
    * address, as with NAT. It then counts if all nodes that it reported are known peers.
    */
-  #isHeard({ address, told }: Attempt): boolean {
+  #hasLivePeer({ address, told }: Attempt): boolean {
     const { table } = this.#deps;
     if (this.#isOwn(address) || table.othersAlive().some((one) => isAt(address, one))) return true;
     return told?.every((node) => isKnown(node, table.get(node.name))) ?? false;
@@ -185,7 +185,7 @@ export class Bootstrapper {
     return isAt(address, this.#deps.table.self);
   }
 
-  #join(address: SocketAddress): Promise<Told> {
+  #join(address: SocketAddress): Promise<RemoteAliveNodes> {
     return new Promise((resolve) => this.#deps.exchange.exchangeWith(address, true, resolve));
   }
 
@@ -193,11 +193,11 @@ export class Bootstrapper {
     if (this.#phase === 'stopped' || !this.#contacts.includes(contact)) return;
     this.#cancel(contact);
     const { clock, random } = this.#deps;
-    const waitMs = jittered(this.#pauseMs(contact), JITTER_SHARE, random);
+    const waitMs = jittered(this.#retryDelayMs(contact), JITTER_FRACTION, random);
     contact.timer = clock.setTimeout(() => this.#attempt(contact), waitMs);
   }
 
-  #pauseMs({ failures }: Contact): number {
+  #retryDelayMs({ failures }: Contact): number {
     const { settings } = this.#deps;
     if (this.#isAlone()) {
       const { bootstrapMinDelayMs: minMs, bootstrapMaxDelayMs: maxMs } = settings;
@@ -217,7 +217,7 @@ export class Bootstrapper {
   }
 }
 
-function contactAt(text: string): Contact {
+function newContact(text: string): Contact {
   const untried = { failures: 0, timer: undefined, busy: false, attempts: null, isOwn: false };
   return { text, ...untried };
 }

@@ -24,7 +24,7 @@ export class BroadcastQueue {
   readonly #retransmitMult: number;
   readonly #extraTransmits: number;
   readonly #waiting = new Map<string, Broadcast>();
-  #order = 0;
+  #sequence = 0;
 
   /**
    * `extraTransmits` is the number of sends beyond those that the protocol requires. `onSpread`
@@ -45,22 +45,22 @@ export class BroadcastQueue {
    */
   add(key: string, bytes: Uint8Array, onSpread?: () => void): void {
     const replaced = this.#waiting.get(key);
-    this.#order += 1;
-    this.#waiting.set(key, { key, bytes, order: this.#order, onSpread, transmits: 0 });
+    this.#sequence += 1;
+    this.#waiting.set(key, { key, bytes, order: this.#sequence, onSpread, transmits: 0 });
     if (replaced !== undefined) this.#report(replaced);
   }
 
   /** Takes what fits, and counts it as sent. `nodes` is the size of the pool. */
-  take(room: PacketSpace, nodes: number): Uint8Array[] {
+  take(space: PacketSpace, nodes: number): Uint8Array[] {
     if (this.#waiting.size === 0) return [];
     const limit = retransmitLimit(this.#retransmitMult, nodes);
     const taken: Uint8Array[] = [];
-    let left = room.bytes;
-    for (const broadcast of [...this.#waiting.values()].sort(byUrgency)) {
-      if (taken.length >= room.parts) break;
-      const cost = broadcast.bytes.length + room.perPartBytes;
-      if (cost > left) continue;
-      left -= cost;
+    let remainingBytes = space.bytes;
+    for (const broadcast of [...this.#waiting.values()].sort(byPriority)) {
+      if (taken.length >= space.parts) break;
+      const cost = broadcast.bytes.length + space.perPartBytes;
+      if (cost > remainingBytes) continue;
+      remainingBytes -= cost;
       taken.push(broadcast.bytes);
       broadcast.transmits += 1;
       if (broadcast.transmits >= limit) this.#report(broadcast);
@@ -85,6 +85,6 @@ export class BroadcastQueue {
   }
 }
 
-function byUrgency(a: Broadcast, b: Broadcast): number {
+function byPriority(a: Broadcast, b: Broadcast): number {
   return a.transmits - b.transmits || b.bytes.length - a.bytes.length || b.order - a.order;
 }

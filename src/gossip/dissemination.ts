@@ -1,5 +1,5 @@
 import { BroadcastQueue, type PacketSpace } from './broadcast-queue.ts';
-import type { Foundation } from './foundation.ts';
+import type { CoreParts } from './foundation.ts';
 import type { MemberRecord } from './member-record.ts';
 import { shuffled } from './random.ts';
 
@@ -9,37 +9,37 @@ import { shuffled } from './random.ts';
  * while there are no updates.
  */
 export class Dissemination {
-  readonly #deps: Foundation;
-  readonly #news: BroadcastQueue;
-  readonly #lastToldRound = new Map<string, number>();
+  readonly #deps: CoreParts;
+  readonly #updates: BroadcastQueue;
+  readonly #lastSentRound = new Map<string, number>();
   #rounds = 0;
   #timer: unknown;
   #dueMs = Number.POSITIVE_INFINITY;
   #lastRoundMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
-  constructor(deps: Foundation) {
+  constructor(deps: CoreParts) {
     this.#deps = deps;
     // The immediate round is extra. It does not reduce the number or spacing of the regular rounds.
     const { retransmitMult, gossipNodes } = deps.settings;
-    this.#news = new BroadcastQueue(retransmitMult, gossipNodes);
+    this.#updates = new BroadcastQueue(retransmitMult, gossipNodes);
   }
 
   /** Spreads an encoded update about a node. It replaces older updates about the same node. */
-  spread(about: string, news: Uint8Array, onSpread?: () => void): void {
-    this.#news.add(about, news, onSpread);
+  spread(nodeName: string, update: Uint8Array, onSpread?: () => void): void {
+    this.#updates.add(nodeName, update, onSpread);
     this.#scheduleEagerly();
   }
 
   /** Takes the updates that fit into `room`. */
-  takeFor(room: PacketSpace): Uint8Array[] {
-    return this.#news.take(room, this.#deps.table.size);
+  takeFor(space: PacketSpace): Uint8Array[] {
+    return this.#updates.take(space, this.#deps.table.size);
   }
 
   stop(): void {
     this.#stopped = true;
     if (this.#timer !== undefined) this.#deps.clock.clearTimeout(this.#timer);
-    this.#news.clear();
+    this.#updates.clear();
   }
 
   #scheduleEagerly(): void {
@@ -62,15 +62,15 @@ export class Dissemination {
     this.#dueMs = Number.POSITIVE_INFINITY;
     const nowMs = clock.nowMs();
     // After an idle period the updates are new, so earlier recipients no longer matter.
-    if (nowMs - this.#lastRoundMs > 2 * settings.gossipIntervalMs) this.#lastToldRound.clear();
+    if (nowMs - this.#lastRoundMs > 2 * settings.gossipIntervalMs) this.#lastSentRound.clear();
     this.#lastRoundMs = nowMs;
     const targets = this.#nextTargets();
     for (const target of targets) {
-      const parts = this.takeFor(packets.emptyRoom());
+      const parts = this.takeFor(packets.emptyPacketSpace());
       if (parts.length === 0) return;
       packets.sendParts(target, parts);
     }
-    if (targets.length > 0 && this.#news.size > 0) {
+    if (targets.length > 0 && this.#updates.size > 0) {
       this.#schedule(this.#lastRoundMs + settings.gossipIntervalMs);
     }
   }
@@ -82,17 +82,19 @@ export class Dissemination {
   #nextTargets(): MemberRecord[] {
     const { settings, table, random } = this.#deps;
     this.#rounds += 1;
-    const tolds = shuffled(
-      table.others().filter((node) => this.#isTold(node)),
+    const recipients = shuffled(
+      table.others().filter((node) => this.#isRecipient(node)),
       random,
     );
-    const lastTold = ({ name }: MemberRecord) => this.#lastToldRound.get(name) ?? 0;
-    const targets = tolds.sort((a, b) => lastTold(a) - lastTold(b)).slice(0, settings.gossipNodes);
-    for (const { name } of targets) this.#lastToldRound.set(name, this.#rounds);
+    const lastSent = ({ name }: MemberRecord) => this.#lastSentRound.get(name) ?? 0;
+    const targets = recipients
+      .sort((a, b) => lastSent(a) - lastSent(b))
+      .slice(0, settings.gossipNodes);
+    for (const { name } of targets) this.#lastSentRound.set(name, this.#rounds);
     return targets;
   }
 
-  #isTold(node: MemberRecord): boolean {
+  #isRecipient(node: MemberRecord): boolean {
     if (node.state !== 'dead') return node.state !== 'left';
     const sinceMs = this.#deps.clock.nowMs() - node.stateChangedAtMs;
     return sinceMs <= this.#deps.settings.gossipToTheDeadTimeMs;

@@ -1,6 +1,6 @@
-import { probeVerdictDelta } from './awareness.ts';
+import { probeScoreDelta } from './awareness.ts';
 import { isGone } from './member-record.ts';
-import { Probe, type ProbeDeps, type ProbeVerdict } from './probe.ts';
+import { Probe, type ProbeDeps, type ProbeResult } from './probe.ts';
 import { ProbeOrder } from './probe-order.ts';
 
 /** Probes the other nodes in turn, and suspects those that do not answer. */
@@ -51,24 +51,24 @@ export class FailureDetector {
         const record = table.get(candidate);
         return record !== undefined && !isGone(record);
       },
-      () => this.#forgetTheLongGone(),
+      () => this.#reapDeadNodes(),
     );
     const target = name === undefined ? undefined : table.get(name);
     if (target === undefined) return;
-    this.#probe = new Probe(this.#deps, target, (verdict) => this.#probeDone(target.name, verdict));
+    this.#probe = new Probe(this.#deps, target, (result) => this.#probeDone(target.name, result));
   }
 
-  #probeDone(name: string, verdict: ProbeVerdict): void {
+  #probeDone(name: string, result: ProbeResult): void {
     const { awareness, membership, table } = this.#deps;
     const known = table.get(name);
-    const isAccused = !verdict.acknowledged && !awareness.isSlow();
-    if (isAccused && known !== undefined && !isGone(known)) membership.suspect(known);
-    awareness.adjust(probeVerdictDelta(verdict));
+    const shouldSuspect = !result.acknowledged && !awareness.isSlow();
+    if (shouldSuspect && known !== undefined && !isGone(known)) membership.suspect(known);
+    awareness.adjust(probeScoreDelta(result));
     this.#probe = undefined;
     if (this.#tickMissed) this.#probeNext();
   }
 
-  #forgetTheLongGone(): void {
-    for (const name of this.#deps.membership.forgetTheLongGone()) this.#order.remove(name);
+  #reapDeadNodes(): void {
+    for (const name of this.#deps.membership.reapDeadNodes()) this.#order.remove(name);
   }
 }

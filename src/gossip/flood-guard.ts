@@ -1,13 +1,13 @@
 import type { Timers } from '../clock/clock.ts';
 import { formatAddress, type SocketAddress } from './address.ts';
-import { Allowance, BoundedMap } from './allowance.ts';
+import { BoundedMap, TokenBucket } from './allowance.ts';
 import type { Problems } from './problems.ts';
 
 /**
  * The budget for unreadable packets, in packets of 1 KiB. Reading that many costs about 1% of a
  * core.
  */
-const UNREADABLE = { burst: 200, perSecond: 200 };
+const UNREADABLE_BUDGET = { burst: 200, perSecond: 200 };
 const BYTES_PER_UNIT = 1024;
 const MAX_KNOWN_SOURCES = 1024;
 const REPORT_INTERVAL_MS = 60_000;
@@ -24,19 +24,19 @@ export interface FloodGuardDeps {
  */
 export class FloodGuard {
   readonly #deps: FloodGuardDeps;
-  readonly #strangers: Allowance;
-  readonly #known = new BoundedMap<Allowance>(MAX_KNOWN_SOURCES);
-  #toldAtMs = Number.NEGATIVE_INFINITY;
+  readonly #unknownSources: TokenBucket;
+  readonly #known = new BoundedMap<TokenBucket>(MAX_KNOWN_SOURCES);
+  #reportedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: FloodGuardDeps) {
     this.#deps = deps;
-    this.#strangers = new Allowance(deps.clock, UNREADABLE);
+    this.#unknownSources = new TokenBucket(deps.clock, UNREADABLE_BUDGET);
   }
 
   /** Returns false for a packet that must be dropped unread. */
   admits(from: SocketAddress): boolean {
-    if (!this.#allowanceOf(from).isSpent) return true;
-    this.#tell();
+    if (!this.#budgetOf(from).isSpent) return true;
+    this.#reportFlood();
     return false;
   }
 
@@ -44,22 +44,22 @@ export class FloodGuard {
   know(source: SocketAddress): void {
     const key = formatAddress(source);
     if (this.#known.get(key) !== undefined) return;
-    this.#known.set(key, new Allowance(this.#deps.clock, UNREADABLE));
+    this.#known.set(key, new TokenBucket(this.#deps.clock, UNREADABLE_BUDGET));
   }
 
   unreadable(from: SocketAddress, bytes: number): void {
-    this.#allowanceOf(from).spend(1 + bytes / BYTES_PER_UNIT);
+    this.#budgetOf(from).spend(1 + bytes / BYTES_PER_UNIT);
   }
 
-  #allowanceOf(from: SocketAddress): Allowance {
-    return this.#known.get(formatAddress(from)) ?? this.#strangers;
+  #budgetOf(from: SocketAddress): TokenBucket {
+    return this.#known.get(formatAddress(from)) ?? this.#unknownSources;
   }
 
-  #tell(): void {
+  #reportFlood(): void {
     const { clock, problems } = this.#deps;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#toldAtMs < REPORT_INTERVAL_MS) return;
-    this.#toldAtMs = nowMs;
+    if (nowMs - this.#reportedAtMs < REPORT_INTERVAL_MS) return;
+    this.#reportedAtMs = nowMs;
     problems.report(
       'flooded',
       'packets',

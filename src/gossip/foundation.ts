@@ -1,7 +1,7 @@
 import { systemClock, type Timers } from '../clock/clock.ts';
 import { ipToBytes } from './address.ts';
 import type { ResolveHost } from './address-resolver.ts';
-import { AwaitedAnswers } from './awaited-answers.ts';
+import { PendingAcks } from './awaited-answers.ts';
 import { Awareness } from './awareness.ts';
 import { FloodGuard } from './flood-guard.ts';
 import { checkedMeta, checkedSettings, type GossipConfig } from './gossip-config.ts';
@@ -34,10 +34,10 @@ export interface NodeOutputs {
 }
 
 /** The parts that every role of the protocol can use. */
-export type Foundation = Readonly<ReturnType<typeof createFoundation>>;
+export type CoreParts = Readonly<ReturnType<typeof createCoreParts>>;
 
 /** Creates the parts that do not depend on the protocol's roles. */
-export function createFoundation(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
+export function createCoreParts(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
   const settings = checkedSettings(config);
   const clock = deps.clock ?? systemClock;
   const random = deps.random ?? systemRandom;
@@ -51,7 +51,7 @@ export function createFoundation(config: GossipConfig, deps: GossipDeps, outputs
   });
   const table = new MemberTable(ownRecord(config, settings, clock.nowMs()), outputs.onEvent);
   const packets = new PacketPort({ settings, transport, keyring, label, problems, guard });
-  const answers = new AwaitedAnswers(random);
+  const answers = new PendingAcks(random);
   return {
     settings,
     clock,

@@ -11,7 +11,7 @@ import type { GossipEvent, GossipView } from './view.ts';
 /** A node of a gossip pool. Create, subscribe, then `start`; it can be started once. */
 export type Gossip = Pick<GossipNode, keyof GossipNode>;
 
-const STANDING: ReadonlySet<GossipProblemCode> = new Set([
+const STATUS_PROBLEMS: ReadonlySet<GossipProblemCode> = new Set([
   'wrongKey',
   'otherPool',
   'nameConflict',
@@ -97,12 +97,12 @@ class GossipNode {
   }
 
   /** Returns problems of the last few minutes, such as wrong keys and floods, oldest first. */
-  standingProblems(): readonly GossipProblem[] {
-    return this.#parts.problems.standing(STANDING);
+  activeProblems(): readonly GossipProblem[] {
+    return this.#parts.problems.standing(STATUS_PROBLEMS);
   }
 
   /** Returns the bootstrap addresses, as they were given, at which no live peer is known. */
-  silentAddresses(): readonly string[] {
+  unresponsiveAddresses(): readonly string[] {
     return this.#parts.bootstrapper.silent();
   }
 
@@ -121,15 +121,15 @@ class GossipNode {
     bootstrapper.stop();
     detector.stop();
     exchange.stop();
-    const nobodyToTell = table.othersAlive().length === 0;
+    const isAlone = table.othersAlive().length === 0;
     return new Promise((resolve) => {
       const timer = clock.setTimeout(() => resolve(false), timeoutMs);
-      const told = () => {
+      const onAnnounced = () => {
         clock.clearTimeout(timer);
         resolve(this.#phase === 'leaving');
       };
-      membership.leave(told);
-      if (nobodyToTell) told();
+      membership.leave(onAnnounced);
+      if (isAlone) onAnnounced();
     });
   }
 

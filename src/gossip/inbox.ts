@@ -1,11 +1,11 @@
 import type { SocketAddress } from './address.ts';
-import type { Foundation } from './foundation.ts';
+import type { CoreParts } from './foundation.ts';
 import type { Membership } from './membership.ts';
 import type { PacketMessage, StreamMessage } from './messages.ts';
 import type { Responder } from './responder.ts';
 import type { StateExchange } from './state-exchange.ts';
 
-export interface InboxDeps extends Foundation {
+export interface InboxDeps extends CoreParts {
   readonly responder: Responder;
   readonly membership: Membership;
   readonly exchange: StateExchange;
@@ -45,10 +45,10 @@ export class Inbox {
     const { answers, responder, membership } = this.#deps;
     switch (message.type) {
       case 'ping':
-        responder.heardPing(message, from);
+        responder.handlePing(message, from);
         break;
       case 'indirectPing':
-        responder.heardIndirectPing(this.#withPort(message), from);
+        responder.handleIndirectPing(this.#withPort(message), from);
         break;
       case 'ack':
         answers.ack(message.seqNo, message.payload);
@@ -57,13 +57,13 @@ export class Inbox {
         answers.nack(message.seqNo);
         break;
       case 'alive':
-        membership.heardAlive(this.#withPort(message));
+        membership.handleAlive(this.#withPort(message));
         break;
       case 'suspect':
-        membership.heardSuspect(message);
+        membership.handleSuspect(message);
         break;
       case 'dead':
-        membership.heardDead(message);
+        membership.handleDead(message);
         break;
       case 'user':
         // Other memberlist applications send these to each other. e2d does not use them.

@@ -31,7 +31,7 @@ export type Verdict =
 const IGNORED: Verdict = { kind: 'ignored' };
 
 /** Returns why a node with these properties must not be gossiped, or undefined if it is valid. */
-export function malformation(alive: Omit<Alive, 'type' | 'incarnation'>): string | undefined {
+export function invalidReason(alive: Omit<Alive, 'type' | 'incarnation'>): string | undefined {
   if (alive.node === '') return 'its name is empty';
   if (Buffer.byteLength(alive.node) > MAX_NAME_BYTES) {
     return `its name is longer than ${MAX_NAME_BYTES} bytes`;
@@ -58,7 +58,7 @@ export function evaluateAlive(
   alive: Alive,
   context: AliveContext,
 ): Verdict {
-  const reason = malformation(alive);
+  const reason = invalidReason(alive);
   if (reason !== undefined) return { kind: 'malformed', reason };
   if (known === undefined) return { kind: 'accepted', record: aliveRecord(alive, context.nowMs) };
   const moved = !sameAddress(known, alive);
@@ -69,9 +69,9 @@ export function evaluateAlive(
 }
 
 /** The address of a node, as the node announced it. */
-type Place = Pick<MemberRecord, 'addr' | 'port'>;
+type NodeAddress = Pick<MemberRecord, 'addr' | 'port'>;
 
-export function sameAddress(a: Place, b: Place): boolean {
+export function sameAddress(a: NodeAddress, b: NodeAddress): boolean {
   return a.port === b.port && sameBytes(a.addr, b.addr);
 }
 

@@ -73,7 +73,7 @@ export class MemberTable {
     const before = this.#view.members.get(record.name) ?? null;
     const member = memberOf(record, this.#self.name);
     this.#view = this.#viewWith(member);
-    if (previous !== undefined && !isNews(previous, record)) return;
+    if (previous !== undefined && !hasChanged(previous, record)) return;
     this.#announce(eventTypeOf(previous, record), member, before);
   }
 
@@ -114,7 +114,7 @@ export class MemberTable {
   }
 }
 
-function isNews(previous: MemberRecord, record: MemberRecord): boolean {
+function hasChanged(previous: MemberRecord, record: MemberRecord): boolean {
   return (
     previous.state !== record.state ||
     previous.port !== record.port ||

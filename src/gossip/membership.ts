@@ -1,5 +1,5 @@
 import { bytesToIp, formatAddress } from './address.ts';
-import type { Foundation } from './foundation.ts';
+import type { CoreParts } from './foundation.ts';
 import {
   evaluateAlive,
   evaluateDead,
@@ -18,10 +18,10 @@ import {
 import { Suspicions } from './suspicions.ts';
 import { hasSaneVersions, versionConflict } from './versions.ts';
 
-export interface MembershipDeps extends Foundation {
+export interface MembershipDeps extends CoreParts {
   readonly askInPerson: ProbeDirectly;
   /** Spreads an update to the pool. It replaces older updates about the same node. */
-  readonly spread: (about: string, news: PacketMessage, onSpread?: () => void) => void;
+  readonly spread: (nodeName: string, update: PacketMessage, onSpread?: () => void) => void;
 }
 
 /**
@@ -32,7 +32,7 @@ export class Membership {
   readonly #suspicions: Suspicions;
   readonly #newcomers: Newcomers;
   #leaving = false;
-  #contested = false;
+  #hasNameConflict = false;
 
   constructor(deps: MembershipDeps) {
     this.#deps = deps;
@@ -46,17 +46,17 @@ export class Membership {
     });
   }
 
-  heardAlive(alive: Alive): void {
-    this.#takeAlive(alive, false);
+  handleAlive(alive: Alive): void {
+    this.#applyAlive(alive, false);
   }
 
   /**
    * Applies an alive message. A node that is new, was gone or has moved must first answer a probe.
    */
-  #takeAlive(alive: Alive, hasAnswered: boolean): void {
+  #applyAlive(alive: Alive, hasAnswered: boolean): void {
     const { table, clock, settings } = this.#deps;
     if (alive.node === table.self.name) {
-      this.#heardAliveAboutSelf(alive);
+      this.#handleAliveAboutSelf(alive);
       return;
     }
     const known = table.get(alive.node);
@@ -69,7 +69,7 @@ export class Membership {
     if (verdict.kind !== 'accepted') return;
     const isKnownThere = known !== undefined && !isGone(known) && sameAddress(known, alive);
     if (!hasAnswered && !isKnownThere) {
-      this.#newcomers.meet(verdict.record, alive, (latest) => this.#takeAlive(latest, true));
+      this.#newcomers.meet(verdict.record, alive, (latest) => this.#applyAlive(latest, true));
       return;
     }
     this.#suspicions.stop(alive.node);
@@ -77,10 +77,10 @@ export class Membership {
     table.put(verdict.record);
   }
 
-  heardSuspect(suspect: Suspect): void {
+  handleSuspect(suspect: Suspect): void {
     const { table, clock } = this.#deps;
     if (suspect.node === table.self.name) {
-      this.#heardAccusation(suspect.incarnation);
+      this.#handleAccusation(suspect.incarnation);
       return;
     }
     const verdict = evaluateSuspect(table.get(suspect.node), suspect, clock.nowMs());
@@ -93,10 +93,10 @@ export class Membership {
     table.put(verdict.record);
   }
 
-  heardDead(dead: Dead): void {
+  handleDead(dead: Dead): void {
     const { table, clock } = this.#deps;
     if (dead.node === table.self.name) {
-      this.#heardAccusation(dead.incarnation);
+      this.#handleAccusation(dead.incarnation);
       return;
     }
     const verdict = evaluateDead(table.get(dead.node), dead, clock.nowMs());
@@ -117,8 +117,8 @@ export class Membership {
     const conflict = versionConflict(versioned);
     if (conflict !== undefined) return conflict;
     const { self } = this.#deps.table;
-    const namesake = nodes.find(({ name }) => name === self.name);
-    this.#contested = namesake !== undefined && !sameAddress(self, namesake);
+    const sameName = nodes.find(({ name }) => name === self.name);
+    this.#hasNameConflict = sameName !== undefined && !sameAddress(self, sameName);
     for (const node of nodes) this.#mergeNode(node);
     return undefined;
   }
@@ -128,7 +128,7 @@ export class Membership {
    * joins again.
    */
   isContested(): boolean {
-    return this.#contested;
+    return this.#hasNameConflict;
   }
 
   /** Returns all records in the format of a push/pull. */
@@ -138,7 +138,7 @@ export class Membership {
 
   /** Suspects a node that did not answer our probe. */
   suspect(record: MemberRecord): void {
-    this.heardSuspect(this.suspicionOf(record));
+    this.handleSuspect(this.suspicionOf(record));
   }
 
   suspicionOf({ name, incarnation }: MemberRecord): Suspect {
@@ -149,7 +149,7 @@ export class Membership {
   announce(changes: { readonly meta: Uint8Array }): void {
     const { self } = this.#deps.table;
     const incarnation = refutingIncarnation(self.incarnation, 0);
-    this.#speak({ ...self, ...changes, incarnation });
+    this.#broadcastAlive({ ...self, ...changes, incarnation });
   }
 
   /** Announces that this node leaves. `onSpread` runs when that has been sent often enough. */
@@ -162,7 +162,7 @@ export class Membership {
   }
 
   /** Removes nodes that have been gone too long to be gossiped about, and returns their names. */
-  forgetTheLongGone(): string[] {
+  reapDeadNodes(): string[] {
     const { table, clock, settings } = this.#deps;
     const gone = table.others().filter((record) => {
       const sinceMs = clock.nowMs() - record.stateChangedAtMs;
@@ -179,22 +179,22 @@ export class Membership {
 
   #mergeNode(node: PushPullNode): void {
     const { name, incarnation } = node;
-    const us = this.#deps.table.self.name;
+    const ownName = this.#deps.table.self.name;
     switch (node.state) {
       case 'alive':
-        this.heardAlive({ ...node, type: 'alive', node: name });
+        this.handleAlive({ ...node, type: 'alive', node: name });
         break;
       case 'left':
-        this.heardDead({ type: 'dead', incarnation, node: name, from: name });
+        this.handleDead({ type: 'dead', incarnation, node: name, from: name });
         break;
       case 'dead':
       case 'suspect':
-        this.heardSuspect({ type: 'suspect', incarnation, node: name, from: us });
+        this.handleSuspect({ type: 'suspect', incarnation, node: name, from: ownName });
         break;
     }
   }
 
-  #heardAliveAboutSelf(alive: Alive): void {
+  #handleAliveAboutSelf(alive: Alive): void {
     if (this.#leaving) return;
     const { self } = this.#deps.table;
     const meaning = evaluateAliveAboutSelf(self, alive);
@@ -202,7 +202,7 @@ export class Membership {
     if (meaning === 'refute') this.#refute(alive.incarnation);
   }
 
-  #heardAccusation(incarnation: number): void {
+  #handleAccusation(incarnation: number): void {
     if (this.#leaving) return;
     if (mustRefuteAccusation(this.#deps.table.self, incarnation)) this.#refute(incarnation);
   }
@@ -211,10 +211,10 @@ export class Membership {
     const { self } = this.#deps.table;
     const incarnation = refutingIncarnation(self.incarnation, accusedIncarnation);
     this.#deps.awareness.adjust(1);
-    this.#speak({ ...self, incarnation });
+    this.#broadcastAlive({ ...self, incarnation });
   }
 
-  #speak(self: MemberRecord): void {
+  #broadcastAlive(self: MemberRecord): void {
     const { name, addr, port, meta, vsn, incarnation } = self;
     this.#deps.spread(name, { type: 'alive', node: name, incarnation, addr, port, meta, vsn });
     this.#deps.table.put(self);
@@ -225,7 +225,7 @@ export class Membership {
     const record = table.get(name);
     if (record?.state !== 'suspect') return;
     const { incarnation } = record;
-    this.heardDead({ type: 'dead', incarnation, node: name, from: table.self.name });
+    this.handleDead({ type: 'dead', incarnation, node: name, from: table.self.name });
   }
 
   #admits(alive: Alive): boolean {

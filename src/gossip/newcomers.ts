@@ -12,7 +12,7 @@ export type ProbeDirectly = (
   onDone: (hasAnswered: boolean) => void,
 ) => () => void;
 
-interface Asked {
+interface PendingProbe {
   /** The latest alive message about the node. */
   news: Alive;
   readonly cancel: () => void;
@@ -24,34 +24,34 @@ interface Asked {
  * newcomer becomes a member only after it has answered a fresh probe.
  */
 export class Newcomers {
-  readonly #asked = new Map<string, Asked>();
-  readonly #askInPerson: ProbeDirectly;
+  readonly #pending = new Map<string, PendingProbe>();
+  readonly #probeDirectly: ProbeDirectly;
 
-  constructor(askInPerson: ProbeDirectly) {
-    this.#askInPerson = askInPerson;
+  constructor(probeDirectly: ProbeDirectly) {
+    this.#probeDirectly = probeDirectly;
   }
 
   /** Probes a newcomer. If it answers, `onAnswered` receives the latest alive message about it. */
   meet(record: MemberRecord, news: Alive, onAnswered: (news: Alive) => void): void {
     // The key includes the address, so that a stale message about its old address does not block
     // it.
-    const who = `${record.addr.join('.')} ${record.port} ${record.name}`;
-    const known = this.#asked.get(who);
+    const key = `${record.addr.join('.')} ${record.port} ${record.name}`;
+    const known = this.#pending.get(key);
     if (known !== undefined) {
       if (news.incarnation > known.news.incarnation) known.news = news;
       return;
     }
-    if (this.#asked.size >= MAX_PENDING_NEWCOMERS) return;
-    const cancel = this.#askInPerson(record, (hasAnswered) => {
-      const asked = this.#asked.get(who);
-      this.#asked.delete(who);
-      if (hasAnswered && asked !== undefined) onAnswered(asked.news);
+    if (this.#pending.size >= MAX_PENDING_NEWCOMERS) return;
+    const cancel = this.#probeDirectly(record, (hasAnswered) => {
+      const pending = this.#pending.get(key);
+      this.#pending.delete(key);
+      if (hasAnswered && pending !== undefined) onAnswered(pending.news);
     });
-    this.#asked.set(who, { news, cancel });
+    this.#pending.set(key, { news, cancel });
   }
 
   stop(): void {
-    for (const { cancel } of this.#asked.values()) cancel();
-    this.#asked.clear();
+    for (const { cancel } of this.#pending.values()) cancel();
+    this.#pending.clear();
   }
 }

@@ -2,7 +2,7 @@ import { AddressResolver, systemResolveHost } from './address-resolver.ts';
 import { Bootstrapper } from './bootstrapper.ts';
 import { Dissemination } from './dissemination.ts';
 import { FailureDetector } from './failure-detector.ts';
-import { createFoundation, type GossipDeps, type NodeOutputs } from './foundation.ts';
+import { createCoreParts, type GossipDeps, type NodeOutputs } from './foundation.ts';
 import type { GossipConfig } from './gossip-config.ts';
 import { Inbox } from './inbox.ts';
 import { Membership } from './membership.ts';
@@ -19,40 +19,38 @@ export type NodeParts = ReturnType<typeof createParts>;
  * Creates and connects the parts of one node without starting them. Throws like `checkedSettings`.
  */
 export function createParts(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
-  const foundation = createFoundation(config, deps, outputs);
-  const { packets, problems } = foundation;
-  const dissemination = new Dissemination(foundation);
-  packets.takeNewsFrom((room) => dissemination.takeFor(room));
-  const streams = new StreamClient(foundation);
+  const core = createCoreParts(config, deps, outputs);
+  const { packets, problems } = core;
+  const dissemination = new Dissemination(core);
+  packets.setUpdateSource((space) => dissemination.takeFor(space));
+  const streams = new StreamClient(core);
   const membership: Membership = new Membership({
-    ...foundation,
+    ...core,
     askInPerson: (record, onDone) => {
-      const deps = { ...foundation, membership, streams };
+      const deps = { ...core, membership, streams };
       const probe = new Probe(deps, record, ({ acknowledged }) => onDone(acknowledged));
       return () => probe.cancel();
     },
-    spread: (about, news, onSpread) => dissemination.spread(about, encodeMessage(news), onSpread),
+    spread: (nodeName, update, onSpread) =>
+      dissemination.spread(nodeName, encodeMessage(update), onSpread),
   });
-  const exchange = new StateExchange({ ...foundation, membership, streams });
-  const responder = new Responder(foundation);
-  const inbox = new Inbox({ ...foundation, responder, membership, exchange });
+  const exchange = new StateExchange({ ...core, membership, streams });
+  const responder = new Responder(core);
+  const inbox = new Inbox({ ...core, responder, membership, exchange });
   const server = new StreamServer({
-    ...foundation,
-    answer: (question, from) => inbox.question(question, from),
+    ...core,
+    answer: (request, from) => inbox.question(request, from),
   });
-  const detector = new FailureDetector({ ...foundation, membership, streams });
+  const detector = new FailureDetector({ ...core, membership, streams });
   const resolver = new AddressResolver({
     resolveHost: deps.resolveHost ?? systemResolveHost,
     defaultPort: config.bind.port,
     problems,
   });
   const contacts = config.bootstrap ?? [];
-  const bootstrapper = new Bootstrapper(
-    { ...foundation, membership, resolver, exchange },
-    contacts,
-  );
+  const bootstrapper = new Bootstrapper({ ...core, membership, resolver, exchange }, contacts);
   return {
-    ...foundation,
+    ...core,
     dissemination,
     membership,
     streams,

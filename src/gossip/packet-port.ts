@@ -26,21 +26,21 @@ export interface PacketPortDeps {
 /** Sends and receives packets. It handles framing and encryption, and piggybacks updates. */
 export class PacketPort {
   readonly #deps: PacketPortDeps;
-  #takeNews: (room: PacketSpace) => Uint8Array[] = () => [];
+  #takeUpdates: (space: PacketSpace) => Uint8Array[] = () => [];
 
   constructor(deps: PacketPortDeps) {
     this.#deps = deps;
   }
 
   /** Sets the source of the updates that `send` piggybacks. */
-  takeNewsFrom(takeNews: (room: PacketSpace) => Uint8Array[]): void {
-    this.#takeNews = takeNews;
+  setUpdateSource(takeUpdates: (space: PacketSpace) => Uint8Array[]): void {
+    this.#takeUpdates = takeUpdates;
   }
 
   /** Sends one message, with as many piggybacked updates as fit. */
   send(to: SocketAddress, message: PacketMessage, onError?: (error: Error) => void): void {
     const encoded = encodeMessage(message);
-    this.#send(to, [encoded, ...this.#takeNews(this.#room(encoded.length, 1))], onError);
+    this.#send(to, [encoded, ...this.#takeUpdates(this.#freeSpace(encoded.length, 1))], onError);
   }
 
   /** Sends exactly these messages, without piggybacked updates. */
@@ -58,8 +58,8 @@ export class PacketPort {
   }
 
   /** Returns the space in a packet that carries only updates. */
-  emptyRoom(): PacketSpace {
-    return this.#room(0, 0);
+  emptyPacketSpace(): PacketSpace {
+    return this.#freeSpace(0, 0);
   }
 
   /** Returns the messages of a packet. Parts that cannot be read are reported and left out. */
@@ -77,12 +77,12 @@ export class PacketPort {
       guard.unreadable(from, bytes.length);
     } else {
       guard.know(from);
-      problems.isRight('wrongKey', from.addr);
+      problems.clearIfQuiet('wrongKey', from.addr);
     }
     return messages;
   }
 
-  #room(messageBytes: number, parts: number): PacketSpace {
+  #freeSpace(messageBytes: number, parts: number): PacketSpace {
     const { settings, label } = this.#deps;
     const bytes = piggybackBytes({
       label,

@@ -14,23 +14,23 @@ export class ProbeOrder {
   }
 
   add(name: string): void {
-    const place = randomIndex(this.#random, this.#names.length + 1);
-    this.#names.splice(place, 0, name);
-    if (place < this.#next) this.#next += 1;
+    const index = randomIndex(this.#random, this.#names.length + 1);
+    this.#names.splice(index, 0, name);
+    if (index < this.#next) this.#next += 1;
   }
 
   remove(name: string): void {
-    const place = this.#names.indexOf(name);
-    if (place < 0) return;
-    this.#names.splice(place, 1);
-    if (place < this.#next) this.#next -= 1;
+    const index = this.#names.indexOf(name);
+    if (index < 0) return;
+    this.#names.splice(index, 1);
+    if (index < this.#next) this.#next -= 1;
   }
 
   /**
-   * The next node that `isWanted`, or undefined when a whole round has none. `onWrap` runs as a
+   * The next node that `isEligible`, or undefined when a whole round has none. `onWrap` runs as a
    * round ends, before the next is shuffled; it may remove names.
    */
-  take(isWanted: (name: string) => boolean, onWrap: () => void): string | undefined {
+  take(isEligible: (name: string) => boolean, onWrap: () => void): string | undefined {
     for (let budget = this.#names.length + 1; budget > 0; budget -= 1) {
       if (this.#next >= this.#names.length) {
         onWrap();
@@ -40,7 +40,7 @@ export class ProbeOrder {
       const name = this.#names[this.#next];
       if (name === undefined) return undefined;
       this.#next += 1;
-      if (isWanted(name)) return name;
+      if (isEligible(name)) return name;
     }
     return undefined;
   }

@@ -1,5 +1,5 @@
 import { formatAddress, type SocketAddress } from './address.ts';
-import type { Foundation } from './foundation.ts';
+import type { CoreParts } from './foundation.ts';
 import type { MemberRecord } from './member-record.ts';
 import type { Membership } from './membership.ts';
 import type { IndirectPing, Ping } from './messages.ts';
@@ -7,12 +7,12 @@ import { socketAddressOf } from './packet-port.ts';
 import type { StreamClient } from './stream-client.ts';
 import { NACK_SINCE, protocolMax, TCP_PING_SINCE } from './versions.ts';
 
-export interface ProbeDeps extends Foundation {
+export interface ProbeDeps extends CoreParts {
   readonly membership: Membership;
   readonly streams: StreamClient;
 }
 
-export interface ProbeVerdict {
+export interface ProbeResult {
   readonly acknowledged: boolean;
   readonly nacksExpected: number;
   readonly nacksReceived: number;
@@ -26,7 +26,7 @@ export class Probe {
   readonly #deps: ProbeDeps;
   readonly #target: MemberRecord;
   readonly #address: SocketAddress;
-  readonly #onDone: (verdict: ProbeVerdict) => void;
+  readonly #onDone: (result: ProbeResult) => void;
   readonly #deadlineMs: number;
   readonly #seqNo: number;
   #timer: unknown;
@@ -37,7 +37,7 @@ export class Probe {
   #nacksReceived = 0;
   #cancelTcp: () => void = () => {};
 
-  constructor(deps: ProbeDeps, target: MemberRecord, onDone: (verdict: ProbeVerdict) => void) {
+  constructor(deps: ProbeDeps, target: MemberRecord, onDone: (result: ProbeResult) => void) {
     const { settings, clock, awareness, answers } = deps;
     this.#deps = deps;
     this.#target = target;
@@ -50,7 +50,7 @@ export class Probe {
         this.#nacksReceived += 1;
       },
     });
-    this.#timer = clock.setTimeout(() => this.#askOthers(), settings.probeTimeoutMs);
+    this.#timer = clock.setTimeout(() => this.#probeIndirectly(), settings.probeTimeoutMs);
     this.#ping();
   }
 
@@ -63,7 +63,7 @@ export class Probe {
   #ping(): void {
     const { packets, membership } = this.#deps;
     const ping = this.#pingMessage();
-    const onError = () => this.#askOthers();
+    const onError = () => this.#probeIndirectly();
     if (this.#target.state !== 'suspect') packets.send(this.#address, ping, onError);
     // Include the suspicion in the packet, so that the node can refute without waiting for gossip.
     else packets.sendAlone(this.#address, [ping, membership.suspicionOf(this.#target)], onError);
@@ -83,7 +83,7 @@ export class Probe {
     return { addr, port, node: name };
   }
 
-  #askOthers(): void {
+  #probeIndirectly(): void {
     if (this.#indirect) return;
     this.#indirect = true;
     const { clock, settings, table, random } = this.#deps;
@@ -92,7 +92,7 @@ export class Probe {
       random,
       ({ name, state }) => state === 'alive' && name !== this.#target.name,
     );
-    for (const relay of relays) this.#askOne(relay);
+    for (const relay of relays) this.#sendIndirectPing(relay);
     if (settings.tcpFallbackPing && protocolMax(this.#target.vsn) >= TCP_PING_SINCE) {
       this.#pingOverTcp();
     }
@@ -101,7 +101,7 @@ export class Probe {
     this.#timer = clock.setTimeout(() => this.#conclude(), waitMs);
   }
 
-  #askOne(relay: MemberRecord): void {
+  #sendIndirectPing(relay: MemberRecord): void {
     const to = socketAddressOf(relay);
     if (to === undefined) return;
     const nack = protocolMax(relay.vsn) >= NACK_SINCE;

@@ -43,7 +43,7 @@ const TRANSIENT_PROBLEMS: ReadonlySet<GossipProblemCode> = new Set([
   'nameConflict',
 ]);
 
-interface Known {
+interface TrackedProblem {
   readonly problem: GossipProblem;
   /** When the current series of occurrences began. */
   sinceMs: number;
@@ -59,7 +59,7 @@ interface Known {
 export class Problems {
   readonly #clock: Timers;
   readonly #publish: (problem: GossipProblem) => void;
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, TrackedProblem>();
   #minuteStartMs = Number.NEGATIVE_INFINITY;
   #publishedThisMinute = 0;
 
@@ -72,8 +72,8 @@ export class Problems {
     const key = `${code} ${subject}`;
     const nowMs = this.#clock.nowMs();
     const known = this.#known.get(key);
-    const isLasting = known !== undefined && nowMs - known.seenAtMs < PROBLEM_ACTIVE_MS;
-    const sinceMs = isLasting ? known.sinceMs : nowMs;
+    const isOngoing = known !== undefined && nowMs - known.seenAtMs < PROBLEM_ACTIVE_MS;
+    const sinceMs = isOngoing ? known.sinceMs : nowMs;
     if (known !== undefined) Object.assign(known, { sinceMs, seenAtMs: nowMs });
     if (known !== undefined && !isDueAgain(known, nowMs)) return;
     if (!this.#hasBudget(nowMs)) return;
@@ -92,7 +92,7 @@ export class Problems {
    * Must be called when the subject is seen without the problem. This clears the problem unless it
    * occurred in the last minute, because one host may run both a correct and a misconfigured node.
    */
-  isRight(code: GossipProblemCode, subject: string): void {
+  clearIfQuiet(code: GossipProblemCode, subject: string): void {
     if (this.#known.size === 0) return;
     const key = `${code} ${subject}`;
     const known = this.#known.get(key);
@@ -129,6 +129,6 @@ export class Problems {
   }
 }
 
-function isDueAgain({ problem, reportedAtMs }: Known, nowMs: number): boolean {
+function isDueAgain({ problem, reportedAtMs }: TrackedProblem, nowMs: number): boolean {
   return !REPORTED_ONCE.has(problem.code) && nowMs - reportedAtMs >= REPEAT_AFTER_MS;
 }

@@ -14,15 +14,15 @@ export function randomIndex(random: Random, below: number): number {
 export function shuffled<T>(items: readonly T[], random: Random): T[] {
   const result: T[] = [];
   items.forEach((item, count) => {
-    const place = randomIndex(random, count + 1);
-    const displaced = result[place];
-    if (place < count && displaced !== undefined) result.push(displaced);
-    result[place] = item;
+    const index = randomIndex(random, count + 1);
+    const displaced = result[index];
+    if (index < count && displaced !== undefined) result.push(displaced);
+    result[index] = item;
   });
   return result;
 }
 
 /** Returns a uniformly random value within plus or minus `share` of `ms`. */
-export function jittered(ms: number, share: number, random: Random): number {
-  return ms * (1 - share + 2 * share * random.next());
+export function jittered(ms: number, fraction: number, random: Random): number {
+  return ms * (1 - fraction + 2 * fraction * random.next());
 }

@@ -1,5 +1,5 @@
 import { bytesToIp, formatAddress, type SocketAddress } from './address.ts';
-import type { Foundation } from './foundation.ts';
+import type { CoreParts } from './foundation.ts';
 import type { Ack, IndirectPing, MessageSource, Ping } from './messages.ts';
 import { socketAddressOf } from './packet-port.ts';
 
@@ -7,20 +7,20 @@ import { socketAddressOf } from './packet-port.ts';
  * The fraction of our timeout after which we send a nack. It must reach the prober before the
  * prober's deadline, which is as far away as our timeout.
  */
-const NACK_SHARE = 0.8;
+const NACK_TIMEOUT_FRACTION = 0.8;
 /** The most pings relayed at once. This limits the traffic that an outsider can make us send. */
 const MAX_RELAYS = 256;
 
 /** Answers pings to this node, and pings other nodes when a prober asks for it. */
 export class Responder {
-  readonly #deps: Foundation;
+  readonly #deps: CoreParts;
   readonly #relays = new Map<number, unknown>();
 
-  constructor(deps: Foundation) {
+  constructor(deps: CoreParts) {
     this.#deps = deps;
   }
 
-  heardPing(ping: Ping, from: SocketAddress): void {
+  handlePing(ping: Ping, from: SocketAddress): void {
     if (!this.isForUs(ping)) return;
     const ack: Ack = { type: 'ack', seqNo: ping.seqNo, payload: null };
     this.#deps.packets.send(returnAddress(ping.source, from), ack);
@@ -33,17 +33,17 @@ export class Responder {
     const { table, problems } = this.#deps;
     const { name } = table.self;
     if (ping.node === '' || ping.node === name) return true;
-    const asked = JSON.stringify(ping.node.slice(0, 64));
+    const targetName = JSON.stringify(ping.node.slice(0, 64));
     const own = socketAddressOf(table.self);
     const where = own === undefined ? 'its own address' : formatAddress(own);
     const message =
-      `this node, ${name}, receives pings for node ${asked} at ${where}: if both are running, ` +
+      `this node, ${name}, receives pings for node ${targetName} at ${where}: if both are running, ` +
       'give each a unique address with --host';
     problems.report('misaddressedPing', ping.node.slice(0, 64), message);
     return false;
   }
 
-  heardIndirectPing(request: IndirectPing, from: SocketAddress): void {
+  handleIndirectPing(request: IndirectPing, from: SocketAddress): void {
     const { packets, answers, settings, table } = this.#deps;
     const addr = bytesToIp(request.target);
     if (addr === undefined || this.#relays.size >= MAX_RELAYS) return;
@@ -51,7 +51,7 @@ export class Responder {
     const { addr: ownAddr, port: ownPort, name } = table.self;
     const seqNo = answers.expect({
       onAck: () => {
-        this.#end(seqNo);
+        this.#endRelay(seqNo);
         packets.send(requester, { type: 'ack', seqNo: request.seqNo, payload: null });
       },
     });
@@ -64,19 +64,19 @@ export class Responder {
         source: { addr: ownAddr, port: ownPort, node: name },
       },
     );
-    const giveUp = () => {
-      this.#end(seqNo);
+    const onTimeout = () => {
+      this.#endRelay(seqNo);
       if (request.nack) packets.send(requester, { type: 'nack', seqNo: request.seqNo });
     };
-    const waitMs = settings.probeTimeoutMs * NACK_SHARE;
-    this.#relays.set(seqNo, this.#deps.clock.setTimeout(giveUp, waitMs));
+    const waitMs = settings.probeTimeoutMs * NACK_TIMEOUT_FRACTION;
+    this.#relays.set(seqNo, this.#deps.clock.setTimeout(onTimeout, waitMs));
   }
 
   stop(): void {
-    for (const seqNo of [...this.#relays.keys()]) this.#end(seqNo);
+    for (const seqNo of [...this.#relays.keys()]) this.#endRelay(seqNo);
   }
 
-  #end(seqNo: number): void {
+  #endRelay(seqNo: number): void {
     const timer = this.#relays.get(seqNo);
     if (timer !== undefined) this.#deps.clock.clearTimeout(timer);
     this.#relays.delete(seqNo);

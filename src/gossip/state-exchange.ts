@@ -1,12 +1,12 @@
 import { formatAddress, type SocketAddress } from './address.ts';
-import type { Foundation } from './foundation.ts';
+import type { CoreParts } from './foundation.ts';
 import type { Membership } from './membership.ts';
 import type { PushPull, PushPullNode } from './messages.ts';
 import { socketAddressOf } from './packet-port.ts';
 import { pushPullDelayMs } from './spreading.ts';
 import type { StreamClient } from './stream-client.ts';
 
-export interface StateExchangeDeps extends Foundation {
+export interface StateExchangeDeps extends CoreParts {
   readonly membership: Membership;
   readonly streams: StreamClient;
 }
@@ -15,7 +15,7 @@ export interface StateExchangeDeps extends Foundation {
 const NO_STATE = new Uint8Array(0);
 
 /** The nodes that the responder considers alive, including itself. Null if the exchange failed. */
-export type Told = readonly PushPullNode[] | null;
+export type RemoteAliveNodes = readonly PushPullNode[] | null;
 
 /**
  * Push/pull: two nodes send each other all they know. Used to join a pool, and to repair lost
@@ -39,7 +39,11 @@ export class StateExchange {
   }
 
   /** Asks a node for its state and gives it ours. */
-  exchangeWith(to: SocketAddress, join: boolean, onDone: (told: Told) => void = () => {}): void {
+  exchangeWith(
+    to: SocketAddress,
+    join: boolean,
+    onDone: (aliveNodes: RemoteAliveNodes) => void = () => {},
+  ): void {
     const { streams, settings, problems } = this.#deps;
     streams.request({
       to,
@@ -59,9 +63,9 @@ export class StateExchange {
   /**
    * Returns our state from before the merge, so that a restarted node learns what we knew about it.
    */
-  answer(question: PushPull, from: SocketAddress): PushPull {
-    const own = this.#ownState(question.join);
-    this.#merge(question, from);
+  answer(request: PushPull, from: SocketAddress): PushPull {
+    const own = this.#ownState(request.join);
+    this.#merge(request, from);
     return own;
   }
 
@@ -70,7 +74,7 @@ export class StateExchange {
     return { type: 'pushPull', join, nodes, userState: NO_STATE };
   }
 
-  #merge(state: PushPull, from: SocketAddress): Told {
+  #merge(state: PushPull, from: SocketAddress): RemoteAliveNodes {
     const { membership, problems } = this.#deps;
     const conflict = membership.merge(state.nodes);
     if (conflict !== undefined) {

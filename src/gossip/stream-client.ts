@@ -84,7 +84,7 @@ export class StreamClient {
 
   #deliver(result: Exclude<StreamResult, { kind: 'more' }>, request: StreamRequest): void {
     const { problems } = this.#deps;
-    if (result.kind === 'message') problems.isRight('wrongKey', request.to.addr);
+    if (result.kind === 'message') problems.clearIfQuiet('wrongKey', request.to.addr);
     if (result.kind === 'problem') {
       if (result.problem.code !== 'truncated') {
         reportWireProblem(problems, 'malformedStream', result.problem, request.to);

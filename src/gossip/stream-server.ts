@@ -11,7 +11,7 @@ import { encodeStream } from './wire/stream-encode.ts';
 
 export interface StreamServerDeps extends Omit<StreamClientDeps, 'transport'> {
   /** Returns the response. Undefined closes the connection without one. */
-  readonly answer: (question: StreamMessage, from: SocketAddress) => StreamMessage | undefined;
+  readonly answer: (request: StreamMessage, from: SocketAddress) => StreamMessage | undefined;
 }
 
 /** Answers one request per connection, with a timeout and a limit on concurrent connections. */
@@ -85,7 +85,7 @@ export class StreamServer {
   ): StreamMessage | undefined {
     const { problems, answer } = this.#deps;
     if (result.kind === 'message') {
-      problems.isRight('wrongKey', from.addr);
+      problems.clearIfQuiet('wrongKey', from.addr);
       return answer(result.message, from);
     }
     reportWireProblem(problems, 'malformedStream', result.problem, from);

@@ -1,5 +1,5 @@
 import type { Timers } from '../clock/clock.ts';
-import { Allowance, BoundedMap } from './allowance.ts';
+import { BoundedMap, TokenBucket } from './allowance.ts';
 
 /** Each address's budget for streams without a readable request. A valid request costs nothing. */
 const UNREADABLE_STREAM_BUDGET = { burst: 128, perSecond: 32 };
@@ -28,7 +28,7 @@ export class StreamSlots {
   readonly #size: number;
   /** In the order in which they were accepted. */
   readonly #open = new Set<Slot>();
-  readonly #fruitless = new BoundedMap<Allowance>(MAX_ADDRESSES);
+  readonly #budgets = new BoundedMap<TokenBucket>(MAX_ADDRESSES);
   #heldBytes = 0;
 
   constructor(clock: Pick<Timers, 'nowMs'>, size: number) {
@@ -44,11 +44,11 @@ export class StreamSlots {
    * Takes a slot, evicting an older stream if needed. False if this address has used up its budget.
    */
   take(slot: Slot): boolean {
-    if (this.#fruitless.get(slot.addr)?.isSpent === true) return false;
+    if (this.#budgets.get(slot.addr)?.isSpent === true) return false;
     const ownShare = Math.ceil(this.#size / ADDRESS_SHARE);
     const own = [...this.#open].filter(({ addr }) => addr === slot.addr);
     if (own.length >= ownShare) own[0]?.close();
-    else if (this.#open.size >= this.#size) this.#oldestOfMost()?.close();
+    else if (this.#open.size >= this.#size) this.#oldestOfBusiestAddress()?.close();
     this.#open.add(slot);
     return true;
   }
@@ -68,27 +68,29 @@ export class StreamSlots {
     slot.heldBytes += bytes;
     this.#heldBytes += bytes;
     if (this.#heldBytes <= MAX_HELD_BYTES) return;
-    [...this.#open].reduce((most, one) => (one.heldBytes > most.heldBytes ? one : most)).close();
+    [...this.#open]
+      .reduce((largest, one) => (one.heldBytes > largest.heldBytes ? one : largest))
+      .close();
   }
 
   /** Charges the address of a stream that sent no readable request. */
   wasted({ addr, heldBytes }: Slot): void {
-    let allowance = this.#fruitless.get(addr);
-    if (allowance === undefined) {
-      allowance = new Allowance(this.#clock, UNREADABLE_STREAM_BUDGET);
-      this.#fruitless.set(addr, allowance);
+    let budget = this.#budgets.get(addr);
+    if (budget === undefined) {
+      budget = new TokenBucket(this.#clock, UNREADABLE_STREAM_BUDGET);
+      this.#budgets.set(addr, budget);
     }
-    allowance.spend(1 + heldBytes / BYTES_PER_UNIT);
+    budget.spend(1 + heldBytes / BYTES_PER_UNIT);
   }
 
   closeAll(): void {
     for (const { close } of [...this.#open]) close();
   }
 
-  #oldestOfMost(): Slot | undefined {
+  #oldestOfBusiestAddress(): Slot | undefined {
     const counts = new Map<string, number>();
     for (const { addr } of this.#open) counts.set(addr, (counts.get(addr) ?? 0) + 1);
-    const most = Math.max(...counts.values());
-    return [...this.#open].find(({ addr }) => counts.get(addr) === most);
+    const largest = Math.max(...counts.values());
+    return [...this.#open].find(({ addr }) => counts.get(addr) === largest);
   }
 }

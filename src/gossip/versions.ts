@@ -57,8 +57,8 @@ export function versionConflict(nodes: readonly VersionedNode[]): string | undef
   }
   for (const node of nodes) {
     const reason =
-      outside('protocol', node.vsn[2] ?? 0, protocol) ??
-      outside('application protocol', node.vsn[5] ?? 0, delegate);
+      rangeViolation('protocol', node.vsn[2] ?? 0, protocol) ??
+      rangeViolation('application protocol', node.vsn[5] ?? 0, delegate);
     if (reason !== undefined) return `node ${node.name} ${reason}`;
   }
   return undefined;
@@ -69,9 +69,9 @@ function narrow(range: Range, min = 0, max = 0): void {
   range.max = Math.min(range.max, max);
 }
 
-function outside(what: string, spoken: number, range: Range): string | undefined {
-  if (spoken >= range.min && spoken <= range.max) return undefined;
-  const understood =
+function rangeViolation(what: string, version: number, range: Range): string | undefined {
+  if (version >= range.min && version <= range.max) return undefined;
+  const supported =
     range.min > range.max ? 'no common version' : `versions ${range.min} to ${range.max}`;
-  return `uses ${what} version ${spoken}, but the live nodes support ${understood}`;
+  return `uses ${what} version ${version}, but the live nodes support ${supported}`;
 }

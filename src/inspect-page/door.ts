@@ -7,7 +7,7 @@ import { isToken } from '../control/control-token.ts';
  * then identifies that browser. The path works only once, because it can leak through browser
  * history and through the arguments of the program that opens the browser.
  */
-export class Door {
+export class SessionGate {
   /** The secret one-time path. */
   readonly entrance = `/enter/${randomBytes(24).toString('base64url')}`;
   readonly #session = randomBytes(24).toString('base64url');
@@ -15,13 +15,13 @@ export class Door {
    * The cookie name. It includes the port, because browsers send cookies to all ports of a host.
    */
   readonly #cookie: string;
-  readonly #refuse: (response: ServerResponse, sentence: string) => void;
+  readonly #refuse: (response: ServerResponse, message: string) => void;
   readonly #headers: Readonly<Record<string, string>>;
   #isUsed = false;
 
   constructor(
     port: number,
-    refuse: (response: ServerResponse, sentence: string) => void,
+    refuse: (response: ServerResponse, message: string) => void,
     headers: Readonly<Record<string, string>>,
   ) {
     this.#cookie = `e2d-page-${port}`;
@@ -30,17 +30,17 @@ export class Door {
   }
 
   /** Checks whether the request is authorised. If it returns false, it has sent the response. */
-  letIn(request: IncomingMessage, response: ServerResponse): boolean {
-    const isKnown = isToken(this.#shown(request), this.#session);
+  authorize(request: IncomingMessage, response: ServerResponse): boolean {
+    const hasSession = isToken(this.#sessionCookie(request), this.#session);
     const path = request.url ?? '/';
-    if (isToken(path, this.entrance) && (isKnown || !this.#isUsed)) {
+    if (isToken(path, this.entrance) && (hasSession || !this.#isUsed)) {
       this.#isUsed = true;
       const cookie = `${this.#cookie}=${this.#session}; HttpOnly; SameSite=Lax; Path=/`;
       response.writeHead(303, { ...this.#headers, Location: '/', 'Set-Cookie': cookie });
       response.end();
       return false;
     }
-    if (isKnown) return true;
+    if (hasSession) return true;
     this.#refuse(
       response,
       this.#isUsed
@@ -51,7 +51,7 @@ export class Door {
     return false;
   }
 
-  #shown({ headers }: IncomingMessage): string {
+  #sessionCookie({ headers }: IncomingMessage): string {
     const pairs = (headers.cookie ?? '').split(';').map((pair) => pair.trim().split('='));
     return pairs.find(([name]) => name === this.#cookie)?.[1] ?? '';
   }

@@ -1,17 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import type { LiveEvent, PageReport, TroubleEvent } from './protocol.ts';
+import type { LiveErrorEvent, LiveEvent, PageReport } from './protocol.ts';
 
 export type { PageReport };
 
 /** Gets the daemon's report, with the steps after number `since` or else all retained steps. */
-export type AskReport = (options: {
+export type FetchReport = (options: {
   readonly since?: number;
   readonly signal: AbortSignal;
 }) => Promise<PageReport>;
 
 export interface LiveOptions {
-  readonly ask: AskReport;
+  readonly ask: FetchReport;
   /** The delay between two requests. */
   readonly pollMs: number;
   readonly signal: AbortSignal;
@@ -26,30 +26,30 @@ export async function* followReports({
   pollMs,
   signal,
 }: LiveOptions): AsyncGenerator<LiveEvent> {
-  let seen: Seen | null = null;
-  let trouble = '';
+  let previous: ReportFingerprint | null = null;
+  let lastError = '';
   while (!signal.aborted) {
     try {
-      const report = await askAgain({ ask, signal }, seen);
-      const now = seenIn(report, seen);
-      if (seen === null || now.seq !== seen.seq || now.rest !== seen.rest) {
+      const report = await fetchNextReport({ ask, signal }, previous);
+      const now = fingerprintOf(report, previous);
+      if (previous === null || now.seq !== previous.seq || now.rest !== previous.rest) {
         yield { kind: 'report', report };
       }
-      seen = now;
-      trouble = '';
+      previous = now;
+      lastError = '';
     } catch (problem) {
       if (signal.aborted) return;
       const event = errorEventOf(problem);
-      seen = null;
-      if (event.message !== trouble) yield event;
-      trouble = event.message;
+      previous = null;
+      if (event.message !== lastError) yield event;
+      lastError = event.message;
     }
     await sleep(pollMs, undefined, { signal }).catch(() => undefined);
   }
 }
 
 /** The parts of the last report that are used to detect a change. */
-interface Seen {
+interface ReportFingerprint {
   readonly pid: number;
   /** The number of the newest step, or 0 before the first. */
   readonly seq: number;
@@ -57,7 +57,7 @@ interface Seen {
   readonly rest: string;
 }
 
-function seenIn(report: PageReport, before: Seen | null): Seen {
+function fingerprintOf(report: PageReport, before: ReportFingerprint | null): ReportFingerprint {
   const { recent, ...rest } = report;
   const { pid } = report.node;
   const known = before?.pid === pid ? before.seq : 0;
@@ -66,16 +66,16 @@ function seenIn(report: PageReport, before: Seen | null): Seen {
 }
 
 /** Gets the steps since the last report, or all steps if e2d restarted and renumbered them. */
-async function askAgain(
+async function fetchNextReport(
   { ask, signal }: Pick<LiveOptions, 'ask' | 'signal'>,
-  seen: Seen | null,
+  previous: ReportFingerprint | null,
 ): Promise<PageReport> {
-  if (seen === null) return ask({ signal });
-  const report = await ask({ since: seen.seq, signal });
-  return report.node.pid === seen.pid ? report : ask({ signal });
+  if (previous === null) return ask({ signal });
+  const report = await ask({ since: previous.seq, signal });
+  return report.node.pid === previous.pid ? report : ask({ signal });
 }
 
-function errorEventOf(problem: unknown): TroubleEvent {
+function errorEventOf(problem: unknown): LiveErrorEvent {
   const remedy = problem instanceof E2dError ? (problem.remedy ?? null) : null;
   return { kind: 'trouble', message: textOf(problem), remedy };
 }

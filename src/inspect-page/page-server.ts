@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { anySignal } from '../clock/deadline.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { Door } from './door.ts';
-import { type AskReport, followReports } from './live-reports.ts';
+import { SessionGate } from './door.ts';
+import { type FetchReport, followReports } from './live-reports.ts';
 import type { PageFile } from './page-files.ts';
 
 const host = '127.0.0.1';
@@ -24,7 +24,7 @@ const headers = {
 export interface PageServerOptions {
   /** Keyed by URL path. `/` is the page itself. */
   readonly files: ReadonlyMap<string, PageFile>;
-  readonly ask: AskReport;
+  readonly ask: FetchReport;
   /** 0 lets the system choose a free port. */
   readonly port: number;
 }
@@ -44,24 +44,24 @@ export interface PageServer {
  * cannot listen for another reason.
  */
 export async function startPageServer(options: PageServerOptions): Promise<PageServer> {
-  const ending = new AbortController();
+  const shutdown = new AbortController();
   let names: readonly string[] = [];
-  let door: Door | null = null;
+  let gate: SessionGate | null = null;
   const server = createServer((request, response) => {
     if (!isAllowed(request, response, names)) return;
-    if (door?.letIn(request, response) === true) {
-      answer(request, response, options, ending.signal);
+    if (gate?.authorize(request, response) === true) {
+      respond(request, response, options, shutdown.signal);
     }
   });
   const port = await listen(server, options.port);
   names = [`${host}:${port}`, `localhost:${port}`];
-  door = new Door(port, (response, sentence) => refuse(response, 403, sentence), headers);
+  gate = new SessionGate(port, (response, message) => refuse(response, 403, message), headers);
   const url = `http://${host}:${port}/`;
   return {
     url,
-    entrance: url + door.entrance.slice(1),
+    entrance: url + gate.entrance.slice(1),
     async close() {
-      ending.abort();
+      shutdown.abort();
       const closed = once(server, 'close');
       server.close();
       server.closeAllConnections();
@@ -82,8 +82,8 @@ async function listen(server: Server, port: number): Promise<number> {
 }
 
 function cannotListen(port: number, cause: unknown): E2dError {
-  const isTaken = cause instanceof Error && 'code' in cause && cause.code === 'EADDRINUSE';
-  return isTaken
+  const isInUse = cause instanceof Error && 'code' in cause && cause.code === 'EADDRINUSE';
+  return isInUse
     ? new E2dError(`Port ${port} on ${host} is already in use.`, {
         code: 'E2D_PORT_TAKEN',
         remedy: 'Pass a free port with --port, or omit --port to pick one automatically.',
@@ -116,15 +116,15 @@ function isAllowed(
   return true;
 }
 
-function answer(
+function respond(
   request: IncomingMessage,
   response: ServerResponse,
   { files, ask }: PageServerOptions,
-  ending: AbortSignal,
+  shutdown: AbortSignal,
 ): void {
   const path = (request.url ?? '/').split('?', 1)[0] ?? '/';
   if (path === '/live') {
-    void stream(response, ask, ending);
+    void stream(response, ask, shutdown);
     return;
   }
   const file = files.get(path);
@@ -139,24 +139,28 @@ function answer(
 function refuse(
   response: ServerResponse,
   status: number,
-  sentence: string,
-  more: Readonly<Record<string, string>> = {},
+  message: string,
+  extraHeaders: Readonly<Record<string, string>> = {},
 ): void {
-  response.writeHead(status, { ...headers, ...more, 'Content-Type': 'text/plain; charset=utf-8' });
-  response.end(`${sentence}\n`);
+  response.writeHead(status, {
+    ...headers,
+    ...extraHeaders,
+    'Content-Type': 'text/plain; charset=utf-8',
+  });
+  response.end(`${message}\n`);
 }
 
 /** Sends a server-sent event for each update, until the client disconnects. */
 async function stream(
   response: ServerResponse,
-  ask: AskReport,
-  ending: AbortSignal,
+  ask: FetchReport,
+  shutdown: AbortSignal,
 ): Promise<void> {
-  const gone = new AbortController();
-  response.on('close', () => gone.abort());
+  const disconnected = new AbortController();
+  response.on('close', () => disconnected.abort());
   response.writeHead(200, { ...headers, 'Content-Type': 'text/event-stream; charset=utf-8' });
   response.write('retry: 1000\n\n');
-  const signal = anySignal([gone.signal, ending]);
+  const signal = anySignal([disconnected.signal, shutdown]);
   for await (const event of followReports({ ask, pollMs, signal })) {
     if (signal.aborted) break;
     const ready = response.write(`event: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`);

@@ -37,14 +37,14 @@ export type BackupRanges =
     };
 
 /** An event of `/live`: a report that differs from the last one, or why there is no report. */
-export type LiveEvent = ReportEvent | TroubleEvent;
+export type LiveEvent = ReportEvent | LiveErrorEvent;
 
 export interface ReportEvent {
   readonly kind: 'report';
   readonly report: PageReport;
 }
 
-export interface TroubleEvent {
+export interface LiveErrorEvent {
   readonly kind: 'trouble';
   readonly message: string;
   readonly remedy: string | null;

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { nullIfMissing } from '../files/missing.ts';
-import { syncFolder } from '../files/sync-folder.ts';
+import { syncDirectory } from '../files/sync-folder.ts';
 import { compressedSuffix, parseSegmentName } from './segment-name.ts';
 
 export interface ArchiveOptions {
@@ -33,7 +33,7 @@ export class Archive {
   readonly #options: ArchiveOptions;
   readonly #closing = new AbortController();
   #work: Promise<void> | null = null;
-  #isAskedAgain = false;
+  #isRerunRequested = false;
   #hasFailed = false;
 
   constructor(options: ArchiveOptions) {
@@ -43,7 +43,7 @@ export class Archive {
   /** Starts a cleanup. If one is running, another follows it. */
   tidy(): void {
     if (this.#closing.signal.aborted) return;
-    if (this.#work !== null) this.#isAskedAgain = true;
+    if (this.#work !== null) this.#isRerunRequested = true;
     else this.#work = this.#run();
   }
 
@@ -62,10 +62,10 @@ export class Archive {
     const { signal } = this.#closing;
     try {
       do {
-        this.#isAskedAgain = false;
+        this.#isRerunRequested = false;
         await cleanUpSegments(this.#options, signal);
         this.#hasFailed = false;
-      } while (this.#isAskedAgain && !signal.aborted);
+      } while (this.#isRerunRequested && !signal.aborted);
     } catch (error) {
       if (!signal.aborted && !this.#hasFailed) {
         this.#hasFailed = true;
@@ -78,7 +78,7 @@ export class Archive {
 }
 
 async function cleanUpSegments(options: ArchiveOptions, signal: AbortSignal): Promise<void> {
-  await removeParts(options.folder);
+  await removePartialFiles(options.folder);
   try {
     for (const { name } of await closedSegments(options)) {
       if (signal.aborted) return;
@@ -86,12 +86,12 @@ async function cleanUpSegments(options: ArchiveOptions, signal: AbortSignal): Pr
     }
   } finally {
     // Deleting old segments matters most when the disk is too full for compression.
-    await dropOld(options);
+    await pruneSegments(options);
   }
 }
 
 /** Removes the partial files of interrupted compressions. */
-async function removeParts(folder: string): Promise<void> {
+async function removePartialFiles(folder: string): Promise<void> {
   for (const name of await namesIn(folder)) {
     const isPart = name.endsWith(partSuffix) && parseSegmentName(name.slice(0, -5)) !== null;
     if (isPart) await rm(join(folder, name), { force: true });
@@ -110,7 +110,7 @@ async function closedSegments(options: ArchiveOptions): Promise<readonly ClosedS
   return segments.sort((a, b) => a.endedMs - b.endedMs || (a.name < b.name ? -1 : 1));
 }
 
-async function dropOld(options: ArchiveOptions): Promise<void> {
+async function pruneSegments(options: ArchiveOptions): Promise<void> {
   const { folder, maxBytes, maxAgeMs, wallNowMs } = options;
   const segments = await closedSegments(options);
   let total = segments.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -139,7 +139,7 @@ async function compress(path: string, signal: AbortSignal): Promise<void> {
     throw error;
   }
   // Without this, a power loss could leave neither file.
-  await syncFolder(dirname(path));
+  await syncDirectory(dirname(path));
   await rm(path);
 }
 

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { shortened } from '../errors/shown.ts';
+import { truncateText } from '../errors/shown.ts';
 import {
   entrySchema,
   formatName,
@@ -45,12 +45,12 @@ export function decodeHeader(bytes: Uint8Array): Header | HeaderProblem {
   }
   const { version } = value;
   if (version !== 1 && version !== formatVersion) {
-    const said = version === undefined ? 'none' : scalarText(version);
-    return new HeaderProblem('version', `its format version is ${said}`);
+    const versionText = version === undefined ? 'none' : scalarText(version);
+    return new HeaderProblem('version', `its format version is ${versionText}`);
   }
   const checked = headerOf(value);
   if (checked.success) return checked.data;
-  return new HeaderProblem('damaged', `its first line ${wrong(checked.error)}`);
+  return new HeaderProblem('damaged', `its first line ${describeIssue(checked.error)}`);
 }
 
 /** Decodes any line after the first. A header is an error there. */
@@ -63,7 +63,7 @@ export function decodeLine(bytes: Uint8Array): Exclude<LogLine, Header> | LinePr
   }
   const schema = 'again' in value ? repeatSchema : entrySchema;
   const checked = schema.safeParse(value);
-  return checked.success ? checked.data : new LineProblem(wrong(checked.error));
+  return checked.success ? checked.data : new LineProblem(describeIssue(checked.error));
 }
 
 function parse(bytes: Uint8Array): unknown {
@@ -80,12 +80,12 @@ function parse(bytes: Uint8Array): unknown {
   }
 }
 
-function wrong(error: z.ZodError | null): string {
+function describeIssue(error: z.ZodError | null): string {
   if (error === null) return 'is nested too deeply';
   const [issue] = error.issues;
-  const place = issue === undefined ? '' : shortened(issue.path.map(String).join('.'), 100);
-  const what = shortened(issue?.message ?? 'unexpected structure', 200);
-  return place === '' ? `is invalid: ${what}` : `is invalid at ${place}: ${what}`;
+  const fieldPath = issue === undefined ? '' : truncateText(issue.path.map(String).join('.'), 100);
+  const what = truncateText(issue?.message ?? 'unexpected structure', 200);
+  return fieldPath === '' ? `is invalid: ${what}` : `is invalid at ${fieldPath}: ${what}`;
 }
 
 /** A deeply nested checkpoint can overflow the stack during validation. */

@@ -54,8 +54,16 @@ export class EntryEncoder {
 /** Expands a repeat line into a full entry. */
 export function expandRepeat({ actor, event, state }: Entry, repeat: Repeat): Entry {
   const { seq, atMs, eventAtMs, tampered } = repeat;
-  const again = 'atMs' in event ? { ...event, atMs: eventAtMs ?? atMs } : event;
-  return { seq, atMs, actor, event: again, state, effects: [], ...(tampered && { tampered }) };
+  const repeatedEvent = 'atMs' in event ? { ...event, atMs: eventAtMs ?? atMs } : event;
+  return {
+    seq,
+    atMs,
+    actor,
+    event: repeatedEvent,
+    state,
+    effects: [],
+    ...(tampered && { tampered }),
+  };
 }
 
 function repeatOf(event: AnyEventObject, repeat: Repeat): Repeat {

@@ -50,15 +50,15 @@ export class Format1Translator {
   }
 
   #contradiction({ atMs, event, state, effects }: Entry): string | null {
-    const answered = timerName(event.type) === null ? actorEndOf(event.type)?.id : event.type;
-    const isUnrequested = answered !== undefined && this.#requested?.has(answered) === false;
+    const completedId = timerName(event.type) === null ? actorEndOf(event.type)?.id : event.type;
+    const isUnrequested = completedId !== undefined && this.#requested?.has(completedId) === false;
     const isEarlier = atMs < this.#atMs;
     const hasChanged = state !== this.#state || effects.length > 0;
     this.#state = state;
     this.#atMs = atMs;
-    if (answered !== undefined) this.#owners.delete(answered);
+    if (completedId !== undefined) this.#owners.delete(completedId);
     for (const effect of effects) this.#track(effect);
-    if (isUnrequested) return `no earlier entry requested ${answered}`;
+    if (isUnrequested) return `no earlier entry requested ${completedId}`;
     if (isEarlier) return 'its time is before that of the previous entry';
     if (!hasChanged) return null;
     const active = activeStates('node', state);

@@ -23,7 +23,7 @@ export class HashChain {
   seal(line: Line): string {
     const text = JSON.stringify(line);
     this.#add(text);
-    return carriesHash(line) ? `${text.slice(0, -1)}${ending(this.#hash)}` : text;
+    return carriesHash(line) ? `${text.slice(0, -1)}${hashSuffix(this.#hash)}` : text;
   }
 
   /** Checks a line that was read, whatever its line ending. One edit is reported only once. */
@@ -33,7 +33,7 @@ export class HashChain {
       this.#add(text);
       return !carriesHash(line);
     }
-    this.#add(`${text.slice(0, -ending(line.hash).length)}}`);
+    this.#add(`${text.slice(0, -hashSuffix(line.hash).length)}}`);
     const matches = this.#hash === line.hash;
     this.#hash = line.hash;
     return matches;
@@ -48,6 +48,6 @@ function carriesHash({ seq, again }: Line): boolean {
   return again === undefined || seq % repeatsPerHash === 0;
 }
 
-function ending(value: string): string {
+function hashSuffix(value: string): string {
   return `,"hash":"${value}"}`;
 }

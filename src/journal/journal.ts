@@ -8,7 +8,7 @@ import { decisionRevision, formatName, formatVersion, type Header } from './entr
 import { EntryEncoder, type RecordedStep } from './entry-encoder.ts';
 import { type FileCalls, SegmentFile } from './segment-file.ts';
 import { segmentName } from './segment-name.ts';
-import { systemFailure } from './system-failure.ts';
+import { describeSystemError } from './system-failure.ts';
 
 /** The event log of one run of e2d. It never throws. `onTrouble` and `report` expose problems. */
 export interface Journal {
@@ -16,7 +16,7 @@ export interface Journal {
   record(step: RecordedStep): void;
   report(): RecordingReport;
   /** Resolves when no closed segment is waiting to be compressed or deleted. */
-  tidied(): Promise<void>;
+  cleanupDone(): Promise<void>;
   /** Stops recording and any background work. */
   close(): Promise<void>;
 }
@@ -36,9 +36,9 @@ export interface JournalOptions {
   readonly commit: string | null;
   readonly clock: Pick<Clock, 'nowMs' | 'wallTime'>;
   /** Called with a log message once when a problem starts. Must not throw. */
-  readonly onTrouble: (sentence: string) => void;
+  readonly onTrouble: (message: string) => void;
   /** Called once when recording resumes. Must not throw. */
-  readonly onRecovered: (sentence: string) => void;
+  readonly onRecovered: (message: string) => void;
   readonly limits?: Partial<JournalLimits>;
   readonly calls?: FileCalls;
 }
@@ -62,7 +62,7 @@ const defaultLimits: JournalLimits = {
 };
 const retryMs = 30_000;
 /** The minimum interval between checks that the open file has not been deleted. */
-const watchMs = 1_000;
+const existenceCheckMs = 1_000;
 
 interface Segment {
   readonly file: SegmentFile;
@@ -86,7 +86,7 @@ class EventJournal implements Journal {
   #last: RecordedStep | null = null;
   #problem: string | null = null;
   #retryAtMs = 0;
-  #watchAtMs = 0;
+  #existenceCheckAtMs = 0;
   #isClosed = false;
 
   constructor(options: JournalOptions) {
@@ -102,10 +102,10 @@ class EventJournal implements Journal {
       current: () => (this.#segment === null ? null : basename(this.#segment.file.path)),
       onTrouble: (thrown) =>
         options.onTrouble(
-          `Cannot compress or delete old event log segments: ${systemFailure(thrown)}.`,
+          `Cannot compress or delete old event log segments: ${describeSystemError(thrown)}.`,
         ),
     });
-    this.#attempt(options.clock.nowMs(), () => this.#begin(options.clock.nowMs()));
+    this.#attempt(options.clock.nowMs(), () => this.#beginSegment(options.clock.nowMs()));
   }
 
   record(step: RecordedStep): void {
@@ -120,7 +120,7 @@ class EventJournal implements Journal {
       : { state: 'recording', file: this.#segment.file.path, problem: null };
   }
 
-  tidied(): Promise<void> {
+  cleanupDone(): Promise<void> {
     return this.#archive.idle();
   }
 
@@ -135,10 +135,10 @@ class EventJournal implements Journal {
     const { atMs } = step;
     if (this.#segment === null && atMs < this.#retryAtMs) return;
     if (this.#segment !== null && this.#isFull(this.#segment, atMs)) this.#endSegment();
-    const { file, encoder } = this.#segment ?? this.#begin(atMs);
-    if (atMs >= this.#watchAtMs) {
+    const { file, encoder } = this.#segment ?? this.#beginSegment(atMs);
+    if (atMs >= this.#existenceCheckAtMs) {
       if (!file.isThere()) throw new Error('the file was deleted');
-      this.#watchAtMs = atMs + watchMs;
+      this.#existenceCheckAtMs = atMs + existenceCheckMs;
     }
     file.append(encoder.encode(step));
     if (this.#problem === null) return;
@@ -147,14 +147,14 @@ class EventJournal implements Journal {
   }
 
   /** Runs `act`. On failure, closes the segment and starts the next one after a delay. */
-  #attempt(atMs: number, act: () => void): void {
+  #attempt(atMs: number, action: () => void): void {
     try {
-      act();
+      action();
     } catch (error) {
       this.#abandonSegment();
       this.#retryAtMs = atMs + retryMs;
       const isFirstFailure = this.#problem === null;
-      this.#problem = systemFailure(error);
+      this.#problem = describeSystemError(error);
       if (!isFirstFailure) return;
       this.#options.onTrouble(
         `Cannot write the event log: ${this.#problem}. The node keeps running and will retry.`,
@@ -168,7 +168,7 @@ class EventJournal implements Journal {
     return file.bytes >= segmentBytes || atMs - begunAtMs >= segmentMs;
   }
 
-  #begin(atMs: number): Segment {
+  #beginSegment(atMs: number): Segment {
     const { folder, settings, calls } = this.#options;
     const segment = this.#segments + 1;
     const path = join(folder, segmentName(this.#startedAt, settings.nonce, segment));

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { E2dError } from '../errors/e2d-error.ts';
 import { compressedSuffix } from './segment-name.ts';
-import { systemFailure } from './system-failure.ts';
+import { describeSystemError } from './system-failure.ts';
 
 /** A file path, or a byte stream with a name for messages. */
 export type LogSource = string | NamedBytes;
@@ -24,7 +24,7 @@ export function sourceName(source: LogSource): string {
 export async function* bytesOf(source: LogSource): AsyncGenerator<Uint8Array> {
   const name = sourceName(source);
   try {
-    yield* unpacked(typeof source === 'string' ? await chunksOfFile(source) : source.bytes);
+    yield* decompress(typeof source === 'string' ? await chunksOfFile(source) : source.bytes);
   } catch (error) {
     if (error instanceof E2dError) throw error;
     throw new E2dError(`Cannot read the event log ${name}: ${readFailure(error)}.`, {
@@ -36,17 +36,18 @@ export async function* bytesOf(source: LogSource): AsyncGenerator<Uint8Array> {
 }
 
 function readFailure(error: unknown): string {
-  const isPacked = error instanceof Error && 'code' in error && String(error.code).startsWith('Z_');
-  return isPacked ? `it is a damaged gzip file (${error.message})` : systemFailure(error);
+  const isGzipError =
+    error instanceof Error && 'code' in error && String(error.code).startsWith('Z_');
+  return isGzipError ? `it is a damaged gzip file (${error.message})` : describeSystemError(error);
 }
 
 /** Falls back to the `.gz` name, because a segment may be compressed after it was listed. */
 async function chunksOfFile(path: string): Promise<AsyncIterable<Uint8Array>> {
   try {
-    return await opened(path);
+    return await openStream(path);
   } catch (error) {
     if (!path.endsWith('.jsonl') || !isMissing(error)) throw error;
-    return await opened(`${path}${compressedSuffix}`).catch((second: unknown) => {
+    return await openStream(`${path}${compressedSuffix}`).catch((second: unknown) => {
       throw isMissing(second) ? error : second;
     });
   }
@@ -56,7 +57,7 @@ function isMissing(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }
 
-function opened(path: string): Promise<AsyncIterable<Uint8Array>> {
+function openStream(path: string): Promise<AsyncIterable<Uint8Array>> {
   return new Promise((resolve, reject) => {
     const file = createReadStream(path);
     file.once('open', () => resolve(file));
@@ -65,7 +66,7 @@ function opened(path: string): Promise<AsyncIterable<Uint8Array>> {
 }
 
 /** Detects gzip by its first two bytes, whatever the file name. */
-async function* unpacked(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* decompress(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const iterator = chunks[Symbol.asyncIterator]();
   try {
     let head: Uint8Array = new Uint8Array();
@@ -74,15 +75,15 @@ async function* unpacked(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
       if (next.done) break;
       head = head.length === 0 ? next.value : Buffer.concat([head, next.value]);
     }
-    const rest = continued(head, iterator);
-    if (head[0] === 0x1f && head[1] === 0x8b) yield* gunzipped(rest);
+    const rest = withHead(head, iterator);
+    if (head[0] === 0x1f && head[1] === 0x8b) yield* gunzip(rest);
     else yield* rest;
   } finally {
     await iterator.return?.();
   }
 }
 
-async function* continued(
+async function* withHead(
   head: Uint8Array,
   iterator: AsyncIterator<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
@@ -92,15 +93,15 @@ async function* continued(
   }
 }
 
-async function* gunzipped(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const packed = Readable.from(chunks, { objectMode: false });
-  const plain = createGunzip();
-  packed.once('error', (error) => plain.destroy(error));
-  packed.pipe(plain);
+async function* gunzip(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const compressed = Readable.from(chunks, { objectMode: false });
+  const decompressed = createGunzip();
+  compressed.once('error', (error) => decompressed.destroy(error));
+  compressed.pipe(decompressed);
   try {
-    yield* plain;
+    yield* decompressed;
   } finally {
-    packed.destroy();
-    plain.destroy();
+    compressed.destroy();
+    decompressed.destroy();
   }
 }

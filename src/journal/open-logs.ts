@@ -5,7 +5,7 @@ import type { Entry, Header } from './entry.ts';
 import { bytesOf, type LogSource, sourceName } from './log-bytes.ts';
 import { type LogNote, type ReadOptions, readLog, UnfinishedSegment } from './read-log.ts';
 import { parseSegmentName } from './segment-name.ts';
-import { systemFailure } from './system-failure.ts';
+import { describeSystemError } from './system-failure.ts';
 
 /** The recorded events of one run of e2d, from the segments that are available. */
 export interface RecordedRun {
@@ -47,10 +47,10 @@ export async function openLogs(
       continue;
     }
     const segments = runs.get(header.run) ?? [];
-    const twin = segments.find((other) => other.header.segment === header.segment);
+    const duplicate = segments.find((other) => other.header.segment === header.segment);
     const found = { file, source, header };
-    const kept = twin === undefined ? found : await longerCopy(twin, found, options);
-    runs.set(header.run, [...segments.filter((other) => other !== twin), kept]);
+    const kept = duplicate === undefined ? found : await longerCopy(duplicate, found, options);
+    runs.set(header.run, [...segments.filter((other) => other !== duplicate), kept]);
   }
   if (runs.size === 0 && unfinished[0] !== undefined) throw unfinished[0];
   return [...runs.values()]
@@ -66,7 +66,7 @@ async function longerCopy(
 ): Promise<RecordedSegment> {
   const isSecondLonger = (await readableBytes(second)) > (await readableBytes(first));
   const [kept, other] = isSecondLonger ? [second, first] : [first, second];
-  onNote?.(twiceNote(other.file, kept.file));
+  onNote?.(duplicateNote(other.file, kept.file));
   return kept;
 }
 
@@ -117,7 +117,7 @@ function gapNote(file: string, first: number, last: number): LogNote {
   return { kind: 'gap', file, sentence };
 }
 
-function twiceNote(file: string, other: string): LogNote {
+function duplicateNote(file: string, other: string): LogNote {
   const sentence = `Skipped ${file}, because it is the same segment as ${other}.`;
   return { kind: 'twice', file, sentence };
 }
@@ -130,8 +130,8 @@ async function headerOf(source: LogSource): Promise<Header | E2dError> {
     }
     throw new Error('the log has no header');
   } catch (error) {
-    const isOurs = parseSegmentName(basename(sourceName(source))) !== null;
-    if (isOurs && error instanceof E2dError && error.cause instanceof UnfinishedSegment) {
+    const isSegmentName = parseSegmentName(basename(sourceName(source))) !== null;
+    if (isSegmentName && error instanceof E2dError && error.cause instanceof UnfinishedSegment) {
       return error;
     }
     throw error;
@@ -159,7 +159,7 @@ async function namesIn(path: string): Promise<readonly string[] | null> {
   try {
     return (await stat(path)).isDirectory() ? (await readdir(path)).sort() : null;
   } catch (error) {
-    throw unreadable(`Cannot read the event log ${path}: ${systemFailure(error)}`);
+    throw unreadable(`Cannot read the event log ${path}: ${describeSystemError(error)}`);
   }
 }
 

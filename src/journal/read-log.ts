@@ -88,16 +88,16 @@ export async function* readLines(
         }
         const decoded = decodeLine(line.bytes);
         if (!(decoded instanceof LineProblem)) yield verified(decoded, line, chain);
-        else if (!line.isTerminated) onNote(tornNote(name, line.number));
+        else if (!line.isTerminated) onNote(truncatedNote(name, line.number));
         else throw damaged(name, `line ${line.number} ${decoded.problem}`);
       }
     }
   } catch (error) {
     if (!(error instanceof LineTooLong)) throw error;
-    if (error.line === 1) throw foreign(name, `its first line ${error.message}`);
+    if (error.line === 1) throw notAnEventLog(name, `its first line ${error.message}`);
     throw damaged(name, `line ${error.line} ${error.message}`);
   }
-  if (!hasHeader) throw foreign(name, 'it is empty', new UnfinishedSegment());
+  if (!hasHeader) throw notAnEventLog(name, 'it is empty', new UnfinishedSegment());
 }
 
 function verified(
@@ -142,15 +142,17 @@ function headerOf(name: string, { bytes, isTerminated }: RawLine): Header {
     );
   }
   if (kind === 'damaged') throw damaged(name, problem);
-  throw isTerminated ? foreign(name, problem) : foreign(name, problem, new UnfinishedSegment());
+  throw isTerminated
+    ? notAnEventLog(name, problem)
+    : notAnEventLog(name, problem, new UnfinishedSegment());
 }
 
-function tornNote(file: string, line: number): LogNote {
+function truncatedNote(file: string, line: number): LogNote {
   const sentence = `${file} ends in the middle of line ${line}. That line was skipped.`;
   return { kind: 'torn', file, sentence };
 }
 
-function foreign(name: string, problem: string, cause?: UnfinishedSegment): E2dError {
+function notAnEventLog(name: string, problem: string, cause?: UnfinishedSegment): E2dError {
   return new E2dError(`${name} is not an e2d event log: ${problem}.`, {
     code: 'E2D_LOG_FOREIGN',
     remedy: "Pass a node's <state-dir>/events directory, or files from it.",

@@ -58,7 +58,7 @@ export class SegmentFile {
         done += written;
       }
     } catch (error) {
-      this.#cutToWholeLines();
+      this.#truncatePartialLine();
       throw error;
     }
     this.#bytes += line.length;
@@ -68,7 +68,7 @@ export class SegmentFile {
     this.#calls.closeSync(this.#fd);
   }
 
-  #cutToWholeLines(): void {
+  #truncatePartialLine(): void {
     try {
       this.#calls.ftruncateSync(this.#fd, this.#bytes);
     } catch {

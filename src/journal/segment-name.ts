@@ -8,8 +8,8 @@ export interface SegmentName {
 export const compressedSuffix = '.gz';
 
 /** Returns `<UTC start of the run>-<run>-<segment>.jsonl`, so that names sort in segment order. */
-export function segmentName(begun: Date, run: string, segment: number): string {
-  const stamp = begun.toISOString().replace(/[-:]|\.\d+/g, '');
+export function segmentName(startedAt: Date, run: string, segment: number): string {
+  const stamp = startedAt.toISOString().replace(/[-:]|\.\d+/g, '');
   return `${stamp}-${run}-${String(segment).padStart(4, '0')}.jsonl`;
 }
 

@@ -1,6 +1,6 @@
 import { textOf } from '../errors/e2d-error.ts';
 
-const sentences: Readonly<Record<string, string>> = {
+const messages: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   EDQUOT: 'disk quota exceeded',
   EIO: 'disk I/O error (EIO)',
@@ -14,9 +14,9 @@ const sentences: Readonly<Record<string, string>> = {
 };
 
 /** Describes a system error and its file, phrased as the end of a sentence. */
-export function systemFailure(thrown: unknown): string {
+export function describeSystemError(thrown: unknown): string {
   const code = field(thrown, 'code');
-  const known = code === undefined ? undefined : sentences[code];
+  const known = code === undefined ? undefined : messages[code];
   if (known === undefined) return textOf(thrown);
   const path = field(thrown, 'path');
   return path === undefined ? known : `${known} (${path})`;

@@ -15,7 +15,7 @@ import { E2dError } from '../errors/e2d-error.ts';
 type Request = NodeEffects['publishEndpoints']['input'];
 
 /** The objects can be changed or deleted externally at any time. */
-const lookEveryMs = 60_000;
+const syncIntervalMs = 60_000;
 
 const texts = z.record(z.string(), z.string()).optional();
 const metadata = z.looseObject({ labels: texts, annotations: texts });
@@ -75,7 +75,7 @@ interface Slice {
 export function keepService(
   request: Request,
   { place, clock }: { readonly place: KubernetesEnvironment; readonly clock: Clock },
-  ended: AbortSignal,
+  stopSignal: AbortSignal,
 ): Promise<never> {
   const { namespace, name } = request.service;
   const core = `/api/v1/namespaces/${namespace}`;
@@ -85,12 +85,12 @@ export function keepService(
       const api = await kubernetesApi(place, { may, signal });
       const slices = await slicesOf(request.endpoints);
       await ensureService(api, request.service, slices.flatMap(portsOf));
-      await keepSlices(api, slices, request);
-      await keepEndpoints(api, { at: `${core}/endpoints/${name}`, slices });
-      return lookEveryMs;
+      await syncSlices(api, slices, request);
+      await syncEndpoints(api, { at: `${core}/endpoints/${name}`, slices });
+      return syncIntervalMs;
     },
     clock,
-    ended,
+    stopSignal,
   );
 }
 
@@ -100,12 +100,12 @@ async function slicesOf(endpoints: Request['endpoints']): Promise<readonly Slice
       const { hostname: host, port } = new URL(clientUrl);
       // An IP address resolves to itself. A dead member's DNS name may be removed before the member
       // is.
-      const here = await lookup(host.replace(/^\[|\]$/g, '')).catch((problem: unknown) => {
+      const resolved = await lookup(host.replace(/^\[|\]$/g, '')).catch((problem: unknown) => {
         if (isReady) throw problem;
         return null;
       });
-      if (here === null) return [];
-      const { address, family } = here;
+      if (resolved === null) return [];
+      const { address, family } = resolved;
       const endpoint = { address, isReady, ...(isDnsLabel(name) && { hostname: name }) };
       const addressType = family === 6 ? 'IPv6' : 'IPv4';
       return [{ addressType, port: Number(port), endpoint } as const];
@@ -114,8 +114,8 @@ async function slicesOf(endpoints: Request['endpoints']): Promise<readonly Slice
   const kinds = new Map<string, Slice>();
   for (const { endpoint, ...kind } of found.flat()) {
     const key = `${kind.addressType} ${kind.port}`;
-    const alike = kinds.get(key)?.endpoints ?? [];
-    kinds.set(key, { ...kind, endpoints: [...alike, endpoint] });
+    const grouped = kinds.get(key)?.endpoints ?? [];
+    kinds.set(key, { ...kind, endpoints: [...grouped, endpoint] });
   }
   return [...kinds.values()];
 }
@@ -130,16 +130,16 @@ async function ensureService(
   ports: ReturnType<typeof portsOf>,
 ): Promise<void> {
   const at = `/api/v1/namespaces/${namespace}/services`;
-  const there = await api.find(`${at}/${name}`, serviceSchema);
-  if (there === null) {
+  const existing = await api.find(`${at}/${name}`, serviceSchema);
+  if (existing === null) {
     const body = {
       apiVersion: 'v1',
       kind: 'Service',
-      metadata: { name, labels: managed },
+      metadata: { name, labels: managedLabels },
       spec: { clusterIP: 'None', ports: ports.slice(0, 1) },
     };
-    const made = await api.find(at, anything, { method: 'POST', body });
-    if (made !== null) return;
+    const created = await api.find(at, anything, { method: 'POST', body });
+    if (created !== null) return;
     throw new E2dError(`The Kubernetes namespace ${namespace} does not exist.`, {
       code: 'E2D_KUBERNETES_SERVICE',
       remedy:
@@ -147,7 +147,7 @@ async function ensureService(
         '--k8s-endpoints.',
     });
   }
-  if (Object.keys(there.spec.selector ?? {}).length > 0) {
+  if (Object.keys(existing.spec.selector ?? {}).length > 0) {
     throw new E2dError(
       `Cannot manage the endpoints of the Service ${name}, because it has a pod selector.`,
       {
@@ -160,12 +160,12 @@ async function ensureService(
   }
 }
 
-const managed = { 'app.kubernetes.io/managed-by': 'e2d' };
+const managedLabels = { 'app.kubernetes.io/managed-by': 'e2d' };
 
 /** The annotation that holds the lineage of the cluster behind a slice. */
 const lineageAnnotation = 'e2d/lineage';
 
-async function keepSlices(
+async function syncSlices(
   api: KubernetesApi,
   slices: readonly Slice[],
   request: Request,
@@ -181,9 +181,9 @@ async function keepSlices(
     `${at}?${new URLSearchParams({ labelSelector: labelSelector.join() })}`,
     slicesSchema,
   );
-  refuseOthers(items, request);
+  refuseForeignSlices(items, request);
   const annotations = { [lineageAnnotation]: request.lineage };
-  const wanted = slices.map((slice) => ({
+  const desired = slices.map((slice) => ({
     metadata: {
       name: `${name}-${slice.addressType.toLowerCase()}-${slice.port}`,
       labels,
@@ -197,11 +197,11 @@ async function keepSlices(
       ...(hostname && { hostname }),
     })),
   }));
-  for (const { metadata, ...content } of wanted) {
+  for (const { metadata, ...content } of desired) {
     const { metadata: known, ...current } =
       items.find((one) => one.metadata.name === metadata.name) ?? {};
-    const isMarked = known?.annotations?.[lineageAnnotation] === request.lineage;
-    if (isMarked && isDeepStrictEqual(current, content)) continue;
+    const isAnnotated = known?.annotations?.[lineageAnnotation] === request.lineage;
+    if (isAnnotated && isDeepStrictEqual(current, content)) continue;
     const [path, method] = known
       ? ([`${at}/${metadata.name}`, 'PUT'] as const)
       : ([at, 'POST'] as const);
@@ -216,15 +216,15 @@ async function keepSlices(
     });
   }
   for (const {
-    metadata: { name: left },
+    metadata: { name: existingName },
   } of items) {
-    if (wanted.some(({ metadata }) => metadata.name === left)) continue;
-    await api.find(`${at}/${left}`, anything, { method: 'DELETE' });
+    if (desired.some(({ metadata }) => metadata.name === existingName)) continue;
+    await api.find(`${at}/${existingName}`, anything, { method: 'DELETE' });
   }
 }
 
 /** Two clusters that manage the same Service would send clients back and forth between them. */
-function refuseOthers(
+function refuseForeignSlices(
   slices: z.infer<typeof slicesSchema>['items'],
   { service: { namespace, name }, lineage, ancestors }: Request,
 ): void {
@@ -245,31 +245,31 @@ function refuseOthers(
  * Older clients read Endpoints, which are updated only if an operator has created them. The cluster
  * that owns the slices also owns these.
  */
-async function keepEndpoints(
+async function syncEndpoints(
   api: KubernetesApi,
   { at, slices }: { readonly at: string; readonly slices: readonly Slice[] },
 ): Promise<void> {
-  const there = await api.find(at, endpointsSchema);
-  if (there === null) return;
+  const existing = await api.find(at, endpointsSchema);
+  if (existing === null) return;
   const subsets = slices.map((slice): Subset => {
-    const of = (ready: boolean) =>
+    const addressesWith = (ready: boolean) =>
       slice.endpoints
         .filter(({ isReady }) => isReady === ready)
         .map(({ address: ip, hostname }) => ({ ip, ...(hostname && { hostname }) }));
-    const [addresses, notReadyAddresses] = [of(true), of(false)];
+    const [addresses, notReadyAddresses] = [addressesWith(true), addressesWith(false)];
     return {
       ...(addresses.length > 0 && { addresses }),
       ...(notReadyAddresses.length > 0 && { notReadyAddresses }),
       ports: portsOf(slice),
     };
   });
-  if (isDeepStrictEqual(there.subsets ?? [], subsets)) return;
+  if (isDeepStrictEqual(existing.subsets ?? [], subsets)) return;
   // Otherwise Kubernetes would mirror them into slices of its own.
-  const labels = { ...there.metadata.labels, 'endpointslice.kubernetes.io/skip-mirror': 'true' };
+  const labels = { ...existing.metadata.labels, 'endpointslice.kubernetes.io/skip-mirror': 'true' };
   const body = {
     apiVersion: 'v1',
     kind: 'Endpoints',
-    metadata: { ...there.metadata, labels },
+    metadata: { ...existing.metadata, labels },
     subsets,
   };
   await api.find(at, anything, { method: 'PUT', body });

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { harmless } from '../errors/shown.ts';
+import { sanitize } from '../errors/shown.ts';
 
 /** Log levels with their syslog priorities, which journald uses to sort and colour lines. */
 const priorities = { fatal: 2, error: 3, warn: 4, info: 6, debug: 7, trace: 7 } as const;
@@ -35,7 +35,8 @@ export function formatLogLine(json: string, { target, hasColours }: LineStyle): 
   const { level, time, msg, rule, whatHelps, remedy, err, ...fields } = recordSchema.parse(
     JSON.parse(json),
   );
-  const paint = (code: number, text: string) => (hasColours ? `\x1b[${code}m${text}\x1b[0m` : text);
+  const colourize = (code: number, text: string) =>
+    hasColours ? `\x1b[${code}m${text}\x1b[0m` : text;
   const isForDebugging = priorities[level] === priorities.debug;
   const shown = Object.entries(fields).filter(
     ([name, value]) =>
@@ -43,18 +44,18 @@ export function formatLogLine(json: string, { target, hasColours }: LineStyle): 
   );
   const reason = err?.message;
   const help = whatHelps ?? remedy;
-  const said = [
+  const parts = [
     msg,
-    ...(rule === undefined ? [] : [paint(dim, `(${rule})`)]),
+    ...(rule === undefined ? [] : [colourize(dim, `(${rule})`)]),
     ...(reason === undefined || msg.includes(reason) ? [] : [reason]),
     ...(help ? [`Remedy: ${help}`] : []),
-    ...shown.map(([name, value]) => paint(dim, `${name}=${textOf(value)}`)),
+    ...shown.map(([name, value]) => colourize(dim, `${name}=${textOf(value)}`)),
   ];
-  const sentence = said.join(' ');
-  if (target === 'journal') return `<${priorities[level]}>${harmless(sentence)}\n`;
+  const line = parts.join(' ');
+  if (target === 'journal') return `<${priorities[level]}>${sanitize(line)}\n`;
   const clock = new Date(time).toTimeString().slice(0, 8);
   const trace = isForDebugging && err?.stack !== undefined ? `${err.stack}\n` : '';
-  return `${paint(dim, clock)} ${paint(colours[level], level.padEnd(5))} ${sentence}\n${trace}`;
+  return `${colourize(dim, clock)} ${colourize(colours[level], level.padEnd(5))} ${line}\n${trace}`;
 }
 
 const dim = 2;

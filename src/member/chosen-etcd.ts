@@ -23,8 +23,8 @@ import type { Log } from '../log/create-log.ts';
 import type { FoundEtcd } from '../runtime/host.ts';
 import { refuseOldEtcd } from '../tls-migration/refuse-old-etcd.ts';
 import {
-  admitVersion,
   cannotFallBack,
+  checkAndRecordVersion,
   dataVersionFor,
   type LaunchData,
 } from './data-version-guard.ts';
@@ -39,7 +39,7 @@ export interface PreviewedEtcd {
  * Selects this node's etcd binaries. They are located at startup, and again if the cluster runs
  * another version or the binary has been replaced (S23).
  */
-export class ChosenEtcd {
+export class EtcdSelector {
   readonly #config: NodeConfig;
   readonly #log: Pick<Log, 'info' | 'warn'>;
   #lastWorking: LastWorkingEtcd;
@@ -47,7 +47,7 @@ export class ChosenEtcd {
   /** The binary's file stamp when its version was read. */
   #stamp: string | null = null;
   /** The desired version that the binaries were located for. */
-  #ordered: string | null = null;
+  #desiredVersion: string | null = null;
   #problem: string | null = null;
   #installing: string | null = null;
 
@@ -73,20 +73,20 @@ export class ChosenEtcd {
    * Locates the etcd to run. Among the cluster's desired versions, it prefers the one that ran here
    * last. These take precedence over the node's own options.
    */
-  async find(signal: AbortSignal, ordered: readonly string[] = []): Promise<FoundEtcd> {
-    const ran = await this.#lastHere();
-    const isAlike = (one: string) => ran === null || minorOf(one) === minorOf(ran);
-    const version = ordered.find((one) => one === ran) ?? ordered.find(isAlike);
-    const [previous = version] = ordered;
-    const finding =
+  async find(signal: AbortSignal, desired: readonly string[] = []): Promise<FoundEtcd> {
+    const lastRun = await this.#lastRunVersion();
+    const isSameMinor = (one: string) => lastRun === null || minorOf(one) === minorOf(lastRun);
+    const version = desired.find((one) => one === lastRun) ?? desired.find(isSameMinor);
+    const [previous = version] = desired;
+    const lookup =
       version === undefined
-        ? this.#findLike(ran, signal)
-        : this.#findOrdered(version, signal).catch((error) => {
+        ? this.#findSameMinor(lastRun, signal)
+        : this.#findDesired(version, signal).catch((error) => {
             // e2d was killed during a version change, and the new binary is gone.
             if (previous === undefined || previous === version) throw error;
-            return this.#findOrdered(previous, signal);
+            return this.#findDesired(previous, signal);
           });
-    const binaries = await this.#orLastWorking(finding, signal, version);
+    const binaries = await this.#orLastWorking(lookup, signal, version);
     return { version: binaries.version, last: await this.last() };
   }
 
@@ -95,58 +95,63 @@ export class ChosenEtcd {
    * located again if the etcd binary is missing or replaced, because caches get cleaned and
    * packages upgraded while etcd runs.
    */
-  programs(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
-    return this.#orLastWorking(this.#current(signal, ordered), signal, ordered);
+  programs(signal: AbortSignal, desired?: string): Promise<EtcdBinaries> {
+    return this.#orLastWorking(this.#current(signal, desired), signal, desired);
   }
 
   /**
    * Returns what `programs` would return, and the problem that it would report. It works on a
    * copy of this object, so it changes neither the chosen binaries nor the status.
    */
-  async preview(signal: AbortSignal, ordered?: string): Promise<PreviewedEtcd> {
-    const copy = new ChosenEtcd(this.#config, { info: () => undefined, warn: () => undefined });
+  async preview(signal: AbortSignal, desired?: string): Promise<PreviewedEtcd> {
+    const copy = new EtcdSelector(this.#config, { info: () => undefined, warn: () => undefined });
     copy.#lastWorking = this.#lastWorking;
-    [copy.#binaries, copy.#stamp, copy.#ordered] = [this.#binaries, this.#stamp, this.#ordered];
-    const binaries = await copy.programs(signal, ordered);
+    [copy.#binaries, copy.#stamp, copy.#desiredVersion] = [
+      this.#binaries,
+      this.#stamp,
+      this.#desiredVersion,
+    ];
+    const binaries = await copy.programs(signal, desired);
     return { binaries, problem: copy.#problem };
   }
 
-  async #current(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
+  async #current(signal: AbortSignal, desired?: string): Promise<EtcdBinaries> {
     const known = this.#binaries;
     // A kept copy is used only for as long as the installed binary cannot be.
-    const isThere =
+    const isUnchanged =
       known !== null && known.origin !== 'kept' && (await fileStamp(known.etcd)) === this.#stamp;
-    if (ordered !== undefined && !(isThere && this.#ordered === ordered)) {
-      return this.#findOrdered(ordered, signal);
+    if (desired !== undefined && !(isUnchanged && this.#desiredVersion === desired)) {
+      return this.#findDesired(desired, signal);
     }
-    if (known === null) return this.#findLike(await this.#lastHere(), signal);
-    if (!isThere) return this.#findLike(known.version, signal);
+    if (known === null) return this.#findSameMinor(await this.#lastRunVersion(), signal);
+    if (!isUnchanged) return this.#findSameMinor(known.version, signal);
     refuseOldEtcd(known, this.#config);
     return known;
   }
 
   /** S27: returns the binaries that were found or, if they cannot run, the last working ones. */
   async #orLastWorking(
-    finding: Promise<EtcdBinaries>,
+    lookup: Promise<EtcdBinaries>,
     signal: AbortSignal,
-    ordered: string | undefined,
+    desired: string | undefined,
   ): Promise<EtcdBinaries> {
     let found: EtcdBinaries;
     try {
-      found = await finding;
+      found = await lookup;
     } catch (error) {
-      const kept = signal.aborted ? null : await this.#fallBack(textOf(error), signal, ordered);
+      const kept = signal.aborted ? null : await this.#fallBack(textOf(error), signal, desired);
       if (kept === null) throw error;
       return kept;
     }
-    const failure = (await this.#lastWorking.failureOf(found)) ?? (await this.#unfitUpgrade(found));
+    const failure =
+      (await this.#lastWorking.failureOf(found)) ?? (await this.#upgradeConflict(found));
     if (failure === null) return found;
     const cause = `${found.etcd} (etcd ${found.version}) failed: ${failure}`;
-    return (await this.#fallBack(cause, signal, ordered)) ?? found;
+    return (await this.#fallBack(cause, signal, desired)) ?? found;
   }
 
   /** Returns why a binary that overwrote the last working one cannot use the data, or null. */
-  async #unfitUpgrade({ etcd, version }: EtcdBinaries): Promise<string | null> {
+  async #upgradeConflict({ etcd, version }: EtcdBinaries): Promise<string | null> {
     const newest = await this.#lastWorking.newest();
     if (newest?.source !== etcd || newest.version === version) return null;
     if ((await readDataVersion(this.#config.dataDir)) === null) return null;
@@ -158,7 +163,7 @@ export class ChosenEtcd {
   async #fallBack(
     cause: string,
     signal: AbortSignal,
-    ordered: string | undefined,
+    desired: string | undefined,
   ): Promise<EtcdBinaries | null> {
     const { version } = (await this.#lastWorking.newest()) ?? {};
     if (version === undefined) return null;
@@ -171,11 +176,11 @@ export class ChosenEtcd {
       if (stepBetween(last, version) < 0) this.#warn(`${withFullStop(cause)} ${message} ${remedy}`);
       return null;
     }
-    if (ordered !== undefined && minorOf(ordered) !== minorOf(version)) return null;
+    if (desired !== undefined && minorOf(desired) !== minorOf(version)) return null;
     const kept = await this.#lastWorking.find((one) => one === version, signal);
     if (kept === null) return null;
     refuseOldEtcd(kept, this.#config);
-    await this.#take(kept);
+    await this.#select(kept);
     this.#warn(`e2d fell back to its copy of etcd ${version}, because ${cause}`);
     return kept;
   }
@@ -190,23 +195,23 @@ export class ChosenEtcd {
    * Locates a desired version. A package upgrade may have removed that exact patch release. Another
    * patch of the same minor version is then accepted, so that the member does not stay down.
    */
-  async #findOrdered(ordered: string, signal: AbortSignal): Promise<EtcdBinaries> {
+  async #findDesired(desired: string, signal: AbortSignal): Promise<EtcdBinaries> {
     this.#problem = null;
-    const binaries = await this.#search({ version: ordered }, signal).catch(async (error) => {
-      const other = await this.#search({ version: minorOf(ordered) }, signal).catch(() => null);
+    const binaries = await this.#search({ version: desired }, signal).catch(async (error) => {
+      const other = await this.#search({ version: minorOf(desired) }, signal).catch(() => null);
       if (other === null) throw error;
       this.#log.warn(
-        `The desired version, etcd ${ordered}, is not available here. Using ${other.version}.`,
+        `The desired version, etcd ${desired}, is not available here. Using ${other.version}.`,
       );
       return other;
     });
     refuseOldEtcd(binaries, this.#config);
-    await this.#take(binaries);
-    this.#ordered = ordered;
+    await this.#select(binaries);
+    this.#desiredVersion = desired;
     return binaries;
   }
 
-  async #lastHere(): Promise<string | null> {
+  async #lastRunVersion(): Promise<string | null> {
     const { stateDir, dataDir } = this.#config;
     return (await readLastEtcd(stateDir, dataDir)) ?? (await readDataVersion(dataDir));
   }
@@ -216,11 +221,14 @@ export class ChosenEtcd {
     return dataVersionFor(this.version, this.#config);
   }
 
-  async #findLike(like: string | null, signal: AbortSignal): Promise<EtcdBinaries> {
+  async #findSameMinor(
+    referenceVersion: string | null,
+    signal: AbortSignal,
+  ): Promise<EtcdBinaries> {
     this.#problem = null;
     try {
-      const binaries = await this.#locate(like, signal).catch((error) =>
-        this.#resumeIncompleteStatus(like, error, signal),
+      const binaries = await this.#locate(referenceVersion, signal).catch((error) =>
+        this.#fallBackToLastVersion(referenceVersion, error, signal),
       );
       for (const warning of binaries.warnings) this.#log.warn(warning);
       refuseOldEtcd(binaries, this.#config);
@@ -235,7 +243,7 @@ export class ChosenEtcd {
    * Continues with the version that ran last if the configured one is unavailable, so that a member
    * that was stopped for an upgrade does not stay down.
    */
-  async #resumeIncompleteStatus(
+  async #fallBackToLastVersion(
     last: string | null,
     error: unknown,
     signal: AbortSignal,
@@ -246,7 +254,7 @@ export class ChosenEtcd {
     const search = { version: minorOf(last), cacheDir, env: { PATH: process.env['PATH'] }, signal };
     const { binaries } = await findEtcd(search);
     if (binaries === null) throw error;
-    await this.#take(binaries);
+    await this.#select(binaries);
     this.#problem =
       `etcd ${version} is not available, so this node keeps using ${binaries.version}: ` +
       `${error.message} Run "e2d etcd install --version ${version}" here, and restart e2d`;
@@ -260,13 +268,13 @@ export class ChosenEtcd {
   }
 
   async fit(cluster: ClusterVersions, signal: AbortSignal): Promise<VersionConflict | null> {
-    const isAlike = (one: string) => minorOf(one) === minorOf(cluster.cluster);
-    const ordered = cluster.ordered?.find(isAlike);
+    const isSameMinor = (one: string) => minorOf(one) === minorOf(cluster.cluster);
+    const desired = cluster.ordered?.find(isSameMinor);
     try {
       const { version } =
-        ordered !== undefined || (this.version !== null && isAlike(this.version))
-          ? await this.programs(signal, ordered)
-          : await this.#findLike(cluster.cluster, signal);
+        desired !== undefined || (this.version !== null && isSameMinor(this.version))
+          ? await this.programs(signal, desired)
+          : await this.#findSameMinor(cluster.cluster, signal);
       return versionConflictWithCluster(version, cluster);
     } catch (error) {
       if (!(error instanceof E2dError)) throw error;
@@ -280,15 +288,15 @@ export class ChosenEtcd {
     survey: () => Promise<LaunchData>,
     signal: AbortSignal,
   ): Promise<EtcdBinaries> {
-    const before = [this.#binaries, this.#stamp, this.#ordered] as const;
+    const before = [this.#binaries, this.#stamp, this.#desiredVersion] as const;
     const binaries =
       isVersionChange && settings?.version !== undefined
         ? await this.#findExactly(settings.version, signal)
         : await this.programs(signal, settings?.version);
     const data = { ...(await survey()), isFallback: fallback !== undefined };
-    await admitVersion(binaries.version, data, this.#config).catch((error) => {
+    await checkAndRecordVersion(binaries.version, data, this.#config).catch((error) => {
       // The next decision must not rest on a version that was refused.
-      [this.#binaries, this.#stamp, this.#ordered] = before;
+      [this.#binaries, this.#stamp, this.#desiredVersion] = before;
       throw error;
     });
     return binaries;
@@ -304,8 +312,8 @@ export class ChosenEtcd {
       throw new E2dError(message, { code: 'E2D_ETCD_NOT_FOUND', remedy });
     });
     refuseOldEtcd(binaries, this.#config);
-    await this.#take(binaries);
-    this.#ordered = version;
+    await this.#select(binaries);
+    this.#desiredVersion = version;
     this.#problem = null;
     return binaries;
   }
@@ -324,7 +332,7 @@ export class ChosenEtcd {
    */
   async fetch(version: string, signal: AbortSignal): Promise<EtcdBinaries> {
     // The cache may have been cleaned since the launch.
-    await this.#lastWorking.keepRunning();
+    await this.#lastWorking.ensureCopy();
     const binaries = await this.#search({ version }, signal);
     refuseOldEtcd(binaries, this.#config);
     return binaries;
@@ -345,11 +353,16 @@ export class ChosenEtcd {
   }
 
   /** Locates an etcd with the minor version of `like`, unless the operator configured another. */
-  async #locate(like: string | null, signal: AbortSignal): Promise<EtcdBinaries> {
+  async #locate(referenceVersion: string | null, signal: AbortSignal): Promise<EtcdBinaries> {
     const { binDir, version } = this.#config.etcd;
-    const named = { binDir: binDir ?? undefined, version: version ?? undefined, env: process.env };
-    const isNamed = binDirOf(named) !== null || pinOf(named) !== null;
-    const kept = isNamed || like === null ? {} : { version: minorOf(like) };
+    const configured = {
+      binDir: binDir ?? undefined,
+      version: version ?? undefined,
+      env: process.env,
+    };
+    const isConfigured = binDirOf(configured) !== null || pinOf(configured) !== null;
+    const kept =
+      isConfigured || referenceVersion === null ? {} : { version: minorOf(referenceVersion) };
     const binaries = await this.#search(kept, signal).catch((error) => {
       if (!('version' in kept) || !(error instanceof E2dError)) throw error;
       const kind = `This node or its cluster runs etcd ${kept.version}`;
@@ -358,7 +371,7 @@ export class ChosenEtcd {
         remedy: `${error.remedy} To upgrade, pass another version with --etcd-version.`,
       });
     });
-    await this.#take(binaries);
+    await this.#select(binaries);
     return binaries;
   }
 
@@ -369,7 +382,11 @@ export class ChosenEtcd {
     locate = locateEtcd,
   ): Promise<EtcdBinaries> {
     const { binDir, cacheDir, version } = this.#config.etcd;
-    const named = { binDir: binDir ?? undefined, version: version ?? undefined, env: process.env };
+    const configured = {
+      binDir: binDir ?? undefined,
+      version: version ?? undefined,
+      env: process.env,
+    };
     const onProgress = progressLines({
       isTerminal: false,
       write: (line) => {
@@ -377,7 +394,7 @@ export class ChosenEtcd {
         this.#log.info(this.#installing);
       },
     });
-    const search = { ...named, ...wanted, cacheDir, signal, onProgress };
+    const search = { ...configured, ...wanted, cacheDir, signal, onProgress };
     const binaries = (await this.#installedOrKept(wanted, search)) ?? (await locate(search));
     this.#installing = null;
     this.#log.info({ version: binaries.version, dir: binaries.dir }, 'Found etcd.');
@@ -395,8 +412,8 @@ export class ChosenEtcd {
     return installed?.binaries ?? this.#lastWorking.find(isWanted, search.signal);
   }
 
-  async #take(binaries: EtcdBinaries): Promise<void> {
-    this.#ordered = null;
+  async #select(binaries: EtcdBinaries): Promise<void> {
+    this.#desiredVersion = null;
     this.#stamp = await fileStamp(binaries.etcd);
     this.#binaries = binaries;
   }

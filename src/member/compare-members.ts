@@ -1,10 +1,10 @@
 import type { Member, MemberId, MemberStatus } from '../../machines/facts.ts';
 import { joinWithAnd } from '../../machines/in-series.ts';
-import { type DataVerdict, judgeData } from '../../machines/membership/judge-data.ts';
+import { compareDataHashes, type DataVerdict } from '../../machines/membership/judge-data.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
-import { askMembers } from '../etcd/membership/member-statuses.ts';
-import { firstToList } from '../etcd/probes/probe-members.ts';
+import { queryMembers } from '../etcd/membership/member-statuses.ts';
+import { firstAvailableLister } from '../etcd/probes/probe-members.ts';
 
 /** One member's view of itself and the cluster. A field is null if the member did not report it. */
 export interface MemberView {
@@ -19,7 +19,7 @@ export interface MemberView {
   readonly revision: number | null;
   /** The hash of its keys at the newest revision that all members have. */
   readonly hash: number | null;
-  /** An input to `judgeData`. It is queried only if the hashes differ. */
+  /** An input to `compareDataHashes`. It is queried only if the hashes differ. */
   readonly mayBeCopy?: true;
 }
 
@@ -47,9 +47,9 @@ export async function compareMembers(
   clientUrls: readonly string[],
   { isBrief = false }: { readonly isBrief?: boolean } = {},
 ): Promise<MemberComparison> {
-  const lister = firstToList(clientUrls.map((url) => endpoints.at(url)));
+  const lister = firstAvailableLister(clientUrls.map((url) => endpoints.at(url)));
   const list = await lister.memberList({ timeoutMs, linearizable: false });
-  const { statuses, found } = await askMembers(list, endpoints, { timeoutMs });
+  const { statuses, found } = await queryMembers(list, endpoints, { timeoutMs });
   const revisions = Object.values(statuses).map((status) => status.revision);
   const revision = revisions.length === 0 ? null : Math.min(...revisions);
   const hashes = isBrief ? Promise.resolve(new Map()) : hashAll(found, revision ?? 0);
@@ -59,7 +59,7 @@ export async function compareMembers(
       const own = { name: nameOf(member.id), clientUrl: member.clientUrls[0] ?? null };
       const status: MemberStatus | undefined = statuses[member.id];
       const endpoint = found.get(member.id);
-      if (status === undefined || endpoint === undefined) return { ...own, ...silent };
+      if (status === undefined || endpoint === undefined) return { ...own, ...unreachableView };
       const bounds = { timeoutMs, linearizable: false };
       const known = await endpoint.memberList(bounds).catch(() => null);
       const { clusterId, leaderId, version } = status;
@@ -94,22 +94,22 @@ async function hashAll(
   revision: number,
 ): Promise<ReadonlyMap<MemberId, number>> {
   for (let attempt = 1; ; attempt += 1) {
-    const asked = [...found].map(async ([id, endpoint]) => {
+    const requests = [...found].map(async ([id, endpoint]) => {
       const hashed = await endpoint
         .hashKv(revision, { timeoutMs: hashTimeoutMs })
         .catch(() => null);
       return hashed === null ? [] : [{ id, ...hashed }];
     });
-    const answers = (await Promise.all(asked)).flat();
+    const answers = (await Promise.all(requests)).flat();
     const latest = Math.max(...answers.map(({ compactRevision }) => compactRevision));
-    const alike = answers.filter(({ compactRevision }) => compactRevision === latest);
-    if (alike.length === answers.length || attempt === hashAttempts) {
-      return new Map(alike.map(({ id, hash }) => [id, hash]));
+    const sameCompaction = answers.filter(({ compactRevision }) => compactRevision === latest);
+    if (sameCompaction.length === answers.length || attempt === hashAttempts) {
+      return new Map(sameCompaction.map(({ id, hash }) => [id, hash]));
     }
   }
 }
 
-const silent = {
+const unreachableView = {
   clusterId: null,
   leader: null,
   members: null,
@@ -128,7 +128,7 @@ function nameIn(members: readonly Member[]): (id: MemberId) => string {
   return (id) => names.get(id) ?? id;
 }
 
-const traits = {
+const comparedFields = {
   clusterId: 'belong to different clusters',
   leader: 'follow different leaders',
   members: 'have different member lists',
@@ -141,39 +141,39 @@ const traits = {
  * Members that are unreachable or have no leader are ignored.
  */
 export function splitBrainMessages(views: readonly MemberView[]): readonly string[] {
-  return (['clusterId', 'leader'] as const).flatMap((trait) => {
-    const told = views.filter((view) => view[trait] !== null);
-    if (new Set(told.map((view) => view[trait])).size < 2) return [];
-    const values = told.map((view) => `${view.name}: ${view[trait]}`).join('; ');
-    return [`the members ${traits[trait]} (${values})`];
+  return (['clusterId', 'leader'] as const).flatMap((field) => {
+    const reported = views.filter((view) => view[field] !== null);
+    if (new Set(reported.map((view) => view[field])).size < 2) return [];
+    const values = reported.map((view) => `${view.name}: ${view[field]}`).join('; ');
+    return [`the members ${comparedFields[field]} (${values})`];
   });
 }
 
 export function differencesOf(views: readonly MemberView[]): readonly string[] {
   const unresponsive = views.filter(({ revision }) => revision === null).map(({ name }) => name);
-  const answering = views.filter(({ revision }) => revision !== null);
-  const differing = Object.entries(traits).flatMap(([trait, sentence]) => {
-    const told = answering
-      .map((view) => [view.name, view[trait as keyof typeof traits]] as const)
+  const responding = views.filter(({ revision }) => revision !== null);
+  const differing = Object.entries(comparedFields).flatMap(([field, description]) => {
+    const reported = responding
+      .map((view) => [view.name, view[field as keyof typeof comparedFields]] as const)
       // A null leader is a real answer. Any other null is unknown, and may be equal.
-      .filter(([, value]) => value !== null || trait === 'leader');
-    if (new Set(told.map(([, value]) => value)).size < 2) return [];
-    const values = told.map(([name, value]) => `${name}: ${value ?? 'unknown'}`).join('; ');
-    return [`the members ${sentence} (${values})`];
+      .filter(([, value]) => value !== null || field === 'leader');
+    if (new Set(reported.map(([, value]) => value)).size < 2) return [];
+    const values = reported.map(([name, value]) => `${name}: ${value ?? 'unknown'}`).join('; ');
+    return [`the members ${description} (${values})`];
   });
-  const untold = answering.filter(({ hash }) => hash === null).map(({ name }) => name);
+  const unhashed = responding.filter(({ hash }) => hash === null).map(({ name }) => name);
   return [
     ...(unresponsive.length === 0
       ? []
       : [`${joinWithAnd(unresponsive)} ${unresponsive.length === 1 ? 'is' : 'are'} unreachable`]),
-    ...(untold.length === 0
+    ...(unhashed.length === 0
       ? []
       : [
-          `the data of ${joinWithAnd(untold)} could not be read from this node, and was not ` +
+          `the data of ${joinWithAnd(unhashed)} could not be read from this node, and was not ` +
             'compared',
         ]),
     ...differing,
-    ...minorityDataMessages(judgeData(views)),
+    ...minorityDataMessages(compareDataHashes(views)),
   ];
 }
 
@@ -184,8 +184,8 @@ function minorityDataMessages(verdict: DataVerdict): readonly string[] {
   }
   if (verdict.kind !== 'differing') return [];
   const { names, copies } = verdict;
-  const doubt = copies === undefined ? '' : `, ${describePossibleCopies(copies)}`;
-  return [`the data of ${joinWithAnd(names)} differs from the majority${doubt}`];
+  const caveat = copies === undefined ? '' : `, ${describePossibleCopies(copies)}`;
+  return [`the data of ${joinWithAnd(names)} differs from the majority${caveat}`];
 }
 
 /** Returns a clause that explains why the majority's data may not be the correct data. */

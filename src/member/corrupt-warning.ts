@@ -4,7 +4,7 @@ import { joinWithAnd } from '../../machines/in-series.ts';
 import { type DataVerdict, isUndecided } from '../../machines/membership/judge-data.ts';
 import { describePossibleCopies } from './compare-members.ts';
 
-const findOut =
+const manualRemedy =
   'Find out which data is correct, and run "e2d node replace NAME" for the other members';
 
 /**
@@ -18,29 +18,32 @@ export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | 
   if (!probe.alarms.includes('corrupt')) {
     // e2d ran its own comparison, because etcd started while no other member was serving.
     if (dataVerdict === undefined) return null;
-    const remedy = isUndecided(dataVerdict) ? `. ${findOut}` : '';
-    return `${inWords(dataVerdict).whose}. etcd is still serving this data${remedy}`;
+    const remedy = isUndecided(dataVerdict) ? `. ${manualRemedy}` : '';
+    return `${describeVerdict(dataVerdict).whose}. etcd is still serving this data${remedy}`;
   }
-  const { whose, remedy } = inWords(dataVerdict ?? { kind: 'unknown' });
-  const meanwhile = 'etcd rejects all writes, and reads may return wrong data';
-  return `${whose} (etcd alarm: corrupt). ${meanwhile}. ${remedy}`;
+  const { whose, remedy } = describeVerdict(dataVerdict ?? { kind: 'unknown' });
+  const impact = 'etcd rejects all writes, and reads may return wrong data';
+  return `${whose} (etcd alarm: corrupt). ${impact}. ${remedy}`;
 }
 
 /** Warns that client writes are blocked, which ends automatically. */
-export function shutOutWarning(context: NodeContext): string | null {
+export function writesBlockedWarning(context: NodeContext): string | null {
   return writesAreBlockedForRestore(context)
     ? 'etcd rejects all writes while e2d copies the keys for another etcd version. If the copy ' +
         'fails, writes resume automatically'
     : null;
 }
 
-function inWords(verdict: DataVerdict): { readonly whose: string; readonly remedy: string } {
+function describeVerdict(verdict: DataVerdict): {
+  readonly whose: string;
+  readonly remedy: string;
+} {
   switch (verdict.kind) {
     case 'differing': {
       const { names, copies } = verdict;
       const whose = `the data of ${joinWithAnd(names)} differs from the majority`;
       if (copies !== undefined)
-        return { whose: `${whose}, ${describePossibleCopies(copies)}`, remedy: findOut };
+        return { whose: `${whose}, ${describePossibleCopies(copies)}`, remedy: manualRemedy };
       const remedy =
         `Run "e2d node replace ${names[0]}" to clear the alarm and have that member rejoin ` +
         "with the majority's data";
@@ -49,7 +52,7 @@ function inWords(verdict: DataVerdict): { readonly whose: string; readonly remed
     case 'disputed':
       return {
         whose: 'the members have different data, and there is no majority',
-        remedy: `${findOut}. That command first clears the alarm`,
+        remedy: `${manualRemedy}. That command first clears the alarm`,
       };
     case 'same':
       return {

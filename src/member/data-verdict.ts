@@ -1,7 +1,7 @@
 import {
+  compareDataHashes,
   type DataVerdict,
   isUndecided,
-  judgeData,
   matchesMajorityHash,
 } from '../../machines/membership/judge-data.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
@@ -10,15 +10,18 @@ import type { NodeResources } from '../runtime/resources.ts';
 import { compareMembers } from './compare-members.ts';
 
 /** Comparing reads all keys of all members. */
-const againAfterMs = 60_000;
+const recompareAfterMs = 60_000;
 /**
  * After a start without a comparison, other members may be down. The delay doubles with each
  * attempt.
  */
-const lateLookAfterMs = 3_000;
-const longestPauseMs = 3_600_000;
+const deferredCheckAfterMs = 3_000;
+const maxDelayMs = 3_600_000;
 
-type Compared = Pick<NodeResources, 'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare'> & {
+type ComparisonResources = Pick<
+  NodeResources,
+  'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare'
+> & {
   readonly host: Pick<Host, 'dispute'>;
 };
 
@@ -28,12 +31,12 @@ type Compared = Pick<NodeResources, 'own' | 'endpoints' | 'clock' | 'etcd' | 'ha
  * the local data matches the majority. Comparisons run in the background, and do not delay probes.
  */
 export function dataVerdicts(
-  resources: Compared,
+  resources: ComparisonResources,
 ): (probe: OwnProbe) => Pick<OwnProbe, 'dataVerdict'> {
   const { own, endpoints, clock, host } = resources;
   let verdict: DataVerdict | null = null;
   let dueMs: number | null = null;
-  let lateLooks = 0;
+  let deferredChecks = 0;
   /**
    * Remembered by name, because a restarted etcd no longer reports that it received a database
    * copy.
@@ -48,35 +51,36 @@ export function dataVerdicts(
     const members = (compared?.members ?? []).map((one) =>
       copies.has(one.name) ? { ...one, mayBeCopy: true as const } : one,
     );
-    const judged = judgeData(members);
-    const isOpen = isUndecided(judged);
-    if (isOpen && judged.kind === 'differing')
+    const judged = compareDataHashes(members);
+    const isDisputed = isUndecided(judged);
+    if (isDisputed && judged.kind === 'differing')
       for (const one of judged.copies ?? []) copies.add(one);
     const name = members.find(({ clientUrl }) => clientUrl === own.url)?.name ?? '';
-    const isSound = matchesMajorityHash(name, members);
-    if (isSound) copies.clear();
+    const matchesMajority = matchesMajorityHash(name, members);
+    if (matchesMajority) copies.clear();
     // If this write fails, the dispute is remembered only until e2d exits.
-    if (isOpen || isSound) await host.dispute?.write(isOpen ? [...copies] : null).catch(() => null);
-    if (resources.hasYetToCompare && isSound) {
+    if (isDisputed || matchesMajority)
+      await host.dispute?.write(isDisputed ? [...copies] : null).catch(() => null);
+    if (resources.hasYetToCompare && matchesMajority) {
       resources.hasYetToCompare = false;
       // If this write fails, the next e2d process compares again.
-      await resources.etcd?.noteCompared?.().catch(() => null);
+      await resources.etcd?.recordCompared?.().catch(() => null);
     }
     verdict = compared && judged;
-    const atMostMs = isOpen ? againAfterMs : longestPauseMs;
-    const latePauseMs = Math.min(lateLookAfterMs * 2 ** lateLooks, atMostMs);
-    dueMs = clock.nowMs() + (resources.hasYetToCompare ? latePauseMs : againAfterMs);
-    lateLooks += 1;
+    const capMs = isDisputed ? recompareAfterMs : maxDelayMs;
+    const deferredDelayMs = Math.min(deferredCheckAfterMs * 2 ** deferredChecks, capMs);
+    dueMs = clock.nowMs() + (resources.hasYetToCompare ? deferredDelayMs : recompareAfterMs);
+    deferredChecks += 1;
   };
   return ({ alarms, linearizable }) => {
-    const isLate = resources.hasYetToCompare === true && linearizable === 'ok';
-    if (!alarms.includes('corrupt') && !isLate) {
-      [verdict, dueMs, lateLooks] = [null, null, 0];
+    const isDeferred = resources.hasYetToCompare === true && linearizable === 'ok';
+    if (!alarms.includes('corrupt') && !isDeferred) {
+      [verdict, dueMs, deferredChecks] = [null, null, 0];
     } else if (dueMs === null || clock.nowMs() >= dueMs) {
       dueMs = Number.POSITIVE_INFINITY;
       void compare();
     }
     const differs = verdict?.kind === 'differing' || verdict?.kind === 'disputed';
-    return verdict !== null && (differs || !isLate) ? { dataVerdict: verdict } : {};
+    return verdict !== null && (differs || !isDeferred) ? { dataVerdict: verdict } : {};
   };
 }

@@ -1,4 +1,4 @@
-import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
 import type { BootstrapPlan } from '../../machines/facts.ts';
 import {
   hasDowngrade,
@@ -10,22 +10,22 @@ import {
 import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readDataVersion } from '../etcd/data-dir/data-version.ts';
-import { dataStamp, readLastEtcd, writeLastEtcd } from '../etcd/data-dir/last-etcd.ts';
+import { dataFingerprint, readLastEtcd, writeLastEtcd } from '../etcd/data-dir/last-etcd.ts';
 
 type Directories = Pick<NodeConfig, 'stateDir' | 'dataDir'>;
 
 /** The data that etcd is about to start on, and the plan that put it there. */
-export type LaunchData = Pick<HostSurvey, 'data'> & { readonly plan: BootstrapPlan | null };
+export type LaunchData = Pick<HostCheck, 'data'> & { readonly plan: BootstrapPlan | null };
 
 /** Returns the version that the data counts as when `own` starts on it, or null if unknown. */
 export async function dataVersionFor(
   own: string | null,
   { stateDir, dataDir }: Directories,
 ): Promise<string | null> {
-  return countedVersion(own, await readLastEtcd(stateDir, dataDir), dataDir);
+  return effectiveVersion(own, await readLastEtcd(stateDir, dataDir), dataDir);
 }
 
-async function countedVersion(own: string | null, ran: string | null, dataDir: string) {
+async function effectiveVersion(own: string | null, ran: string | null, dataDir: string) {
   if (own === null || (ran !== null && versionConflictWithData(own, ran) === null)) return ran;
   return versionOfData(own, { ran, inData: await readDataVersion(dataDir) });
 }
@@ -34,26 +34,26 @@ async function countedVersion(own: string | null, ran: string | null, dataDir: s
  * S23: the last check before etcd touches the data, whatever the chart believes. Records the
  * version if it fits, and throws `E2D_ETCD_VERSION` if it does not.
  */
-export async function admitVersion(
+export async function checkAndRecordVersion(
   version: string,
   { data, plan, isFallback }: LaunchData & { readonly isFallback: boolean },
   { stateDir, dataDir }: Directories,
 ): Promise<void> {
   const recorded = await readLastEtcd(stateDir, dataDir);
-  const last = await countedVersion(version, recorded, dataDir);
+  const last = await effectiveVersion(version, recorded, dataDir);
   // A key copy that has just replaced other data was written by this same version.
-  const made = plan?.snapshot?.copy?.etcdVersion;
-  const isNew = data.kind === 'none' || (made && minorOf(made) === minorOf(version));
+  const copyVersion = plan?.snapshot?.copy?.etcdVersion;
+  const isNew = data.kind === 'none' || (copyVersion && minorOf(copyVersion) === minorOf(version));
   if (last === null || isNew) return writeLastEtcd(stateDir, version);
-  const misfit = versionConflictWithData(version, last);
-  if (misfit !== null) {
+  const conflict = versionConflictWithData(version, last);
+  if (conflict !== null) {
     if (isFallback && stepBetween(last, version) < 0) throw cannotFallBack(version, last);
-    const { sentence, remedy } = misfit;
+    const { sentence, remedy } = conflict;
     throw new E2dError(`${sentence}.`, { code: 'E2D_ETCD_VERSION', remedy });
   }
   // In a downgrade, `last` is the data's format, such as 3.5.0, and not a version that ran.
   const ran = recorded ?? last;
-  const stamp = ran === version ? null : await dataStamp(dataDir);
+  const stamp = ran === version ? null : await dataFingerprint(dataDir);
   await writeLastEtcd(stateDir, version, stamp === null ? undefined : { version: ran, stamp });
 }
 

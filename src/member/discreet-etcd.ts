@@ -1,5 +1,5 @@
 import type { NodeConfig } from '../config/node-config.ts';
-import { withoutValuesOf } from '../config/redact.ts';
+import { flagValueRedactor } from '../config/redact.ts';
 import type { Adoption } from '../etcd/process/adopt.ts';
 import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
 import type { EtcdProcess } from '../runtime/host.ts';
@@ -10,7 +10,7 @@ import { outdatedFlags } from '../tls-migration/outdated-flags.ts';
  * rejects, and it may be a secret (S20).
  */
 export function withRedactedExit(etcd: RunningEtcd, extraArgs: readonly string[]): EtcdProcess {
-  const redacted = withoutValuesOf(extraArgs);
+  const redacted = flagValueRedactor(extraArgs);
   const exited = etcd.exited.then(({ reason: { sentence, evidence, ...reason }, ...exit }) => ({
     ...exit,
     reason: {
@@ -24,12 +24,12 @@ export function withRedactedExit(etcd: RunningEtcd, extraArgs: readonly string[]
     exited,
     stop: (options) => etcd.stop(options),
     release: () => etcd.release(),
-    noteCompared: () => etcd.noteCompared(),
+    recordCompared: () => etcd.recordCompared(),
   };
 }
 
 /** Wraps an adopted etcd as an `EtcdProcess`, including the settings that it was started with. */
-export function adopted(
+export function wrapAdoptedEtcd(
   { etcd, args }: Extract<Adoption, { kind: 'adopted' }>,
   config: Pick<NodeConfig, 'etcd' | 'tls' | 'urls'>,
 ): EtcdProcess {

@@ -33,11 +33,11 @@ export async function endHungEtcd(
 ): Promise<Effect['output']> {
   const { etcd, own, clock } = resources;
   if (etcd === null) return { spared: null };
-  let found = await examine(resources, request, signal);
-  const turnsBefore = request.endpoints.filter((url) => url < own.url).length;
-  if (found.kind === 'unresponsive' && turnsBefore > 0) {
-    await pause(turnsBefore * lockSeconds * 1_000, clock, signal);
-    found = await examine(resources, request, signal);
+  let found = await diagnose(resources, request, signal);
+  const nodesAhead = request.endpoints.filter((url) => url < own.url).length;
+  if (found.kind === 'unresponsive' && nodesAhead > 0) {
+    await pause(nodesAhead * lockSeconds * 1_000, clock, signal);
+    found = await diagnose(resources, request, signal);
   }
   if (found.kind === 'spared') return { spared: found.because };
   if (signal.aborted) return { spared: null };
@@ -59,23 +59,23 @@ type Finding =
   | { readonly kind: 'spared'; readonly because: string | null }
   | { readonly kind: 'halted' | 'hangs' | 'unresponsive' };
 
-async function examine(
+async function diagnose(
   resources: NodeResources,
-  { hasServed, ...through }: Effect['input'],
+  { hasServed, ...lockRequest }: Effect['input'],
   signal: AbortSignal,
 ): Promise<Finding> {
   const { etcd, own, host } = resources;
-  const answers = own.status({ signal, timeoutMs: finalProbeTimeoutMs }).then(
+  const responded = own.status({ signal, timeoutMs: finalProbeTimeoutMs }).then(
     () => true,
     () => false,
   );
-  if (etcd === null || (await answers)) return { kind: 'spared', because: null };
+  if (etcd === null || (await responded)) return { kind: 'spared', because: null };
   const signs = await host.vitalSigns(etcd.pid);
-  const excuse = reasonNotToKill(signs, hasServed);
-  if (excuse !== null) return { kind: 'spared', because: excuse };
-  const turn = await requestRestartLock(resources, through, signal);
-  if (turn.kind === 'spared') return turn;
-  return signs.condition === 'stopped' ? { kind: 'halted' } : turn;
+  const spareReason = reasonNotToKill(signs, hasServed);
+  if (spareReason !== null) return { kind: 'spared', because: spareReason };
+  const lockResult = await requestRestartLock(resources, lockRequest, signal);
+  if (lockResult.kind === 'spared') return lockResult;
+  return signs.condition === 'stopped' ? { kind: 'halted' } : lockResult;
 }
 
 /**
@@ -115,13 +115,13 @@ async function requestRestartLock(
 ): Promise<Finding> {
   const nodeName = gossip?.name ?? config.host;
   const bounds = { signal, timeoutMs: stepTimeoutMs, ttlSeconds: lockSeconds };
-  const ask = async (endpoint: EtcdEndpoint) => {
+  const tryLock = async (endpoint: EtcdEndpoint) => {
     await requireQuorumOf(clusterId, endpoint, bounds);
     return attemptLock('restart', { endpoint, nodeName }, bounds);
   };
   for (const url of urls) {
     const endpoint = endpoints.at(url);
-    const attempt = await ask(endpoint).catch(() => null);
+    const attempt = await tryLock(endpoint).catch(() => null);
     if (attempt?.kind === 'held') {
       const paused = refusePaused(attempt.lock);
       if (paused === null) return { kind: 'hangs' };

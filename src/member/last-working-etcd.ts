@@ -72,31 +72,31 @@ export class LastWorkingEtcd {
   async watch(etcd: WatchedEtcd): Promise<void> {
     const { pid, exe, version, isAdopted, signal } = etcd;
     const stamp = await this.#stampOf(etcd);
-    let hasAnswered = false;
-    const answers = () =>
+    let hasResponded = false;
+    const responds = () =>
       etcd.probe().then(
         () => true,
         () => false,
       );
     const hasServed = async () => {
-      if (!hasAnswered && (await answers())) hasAnswered = true;
-      return hasAnswered;
+      if (!hasResponded && (await responds())) hasResponded = true;
+      return hasResponded;
     };
     this.#running = { binary: { pid, exe, version, stamp }, signal, hasServed };
-    void etcd.exited.then(({ reason }) => hasAnswered || this.#noteFailure(exe, stamp, reason));
+    void etcd.exited.then(({ reason }) => hasResponded || this.#noteFailure(exe, stamp, reason));
     void (async () => {
       if (isAdopted) await hasServed();
-      while (!hasAnswered) {
+      while (!hasResponded) {
         if (!(await pause(checkEveryMs, true, { ref: false, signal }).catch(() => false))) return;
         await hasServed();
       }
       if (!isKeptCopy(exe)) this.#failure = null;
-      if (!signal.aborted) await this.keepRunning();
+      if (!signal.aborted) await this.ensureCopy();
     })();
   }
 
   /** Makes sure that the running etcd has a copy, if it has ever answered. Never rejects. */
-  keepRunning(): Promise<void> {
+  ensureCopy(): Promise<void> {
     if (this.#running === null) return this.#copying;
     const { binary, signal, hasServed } = this.#running;
     this.#copying = this.#copying.then(async () => {

@@ -1,11 +1,11 @@
-import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
 import { refuseNeedlessRebuild, refuseSecondCluster } from '../backup/restore/second-cluster.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { firstWithQuorum } from '../etcd/client/quorum-of.ts';
-import { endDowngrade } from '../rolling-restart/downgrade.ts';
+import { cancelDowngrade } from '../rolling-restart/downgrade.ts';
 import type { NodeResources } from '../runtime/resources.ts';
-import { othersServe } from './others-serve.ts';
+import { arePeersServing } from './others-serve.ts';
 
 /** Short, because no client has used that etcd yet. */
 const abandonedGraceMs = 5_000;
@@ -26,14 +26,14 @@ export async function launchOwnEtcd(
   if (premise === 'data') await refuseSecondCluster(resources);
   await refuseNeedlessRebuild(resources);
   if (survey.abandonedStart) await resources.host.clearAbandonedStart();
-  await noteMember(resources, survey);
+  await recordMember(resources, survey);
   if (joins !== undefined) await cancelDowngradeForJoin(resources, joins, signal);
   if (premise === 'no-data') await resources.host.dispute?.write(null);
   // S2: etcd's own comparison would take a damaged leader and its copy for a majority.
   const isDisputed = ((await resources.host.dispute?.read()) ?? null) !== null;
   resources.hasYetToCompare =
     premise === 'data' &&
-    (spec.isRestored === true || isDisputed || !(await othersServe(resources, survey)));
+    (spec.isRestored === true || isDisputed || !(await arePeersServing(resources, survey)));
   const launch = resources.hasYetToCompare ? { ...spec, isRestored: true as const } : spec;
   const etcd = await resources.host.launchEtcd(launch, name, signal);
   resources.etcd = etcd;
@@ -48,14 +48,14 @@ async function cancelDowngradeForJoin(
 ): Promise<void> {
   const bounds = { signal, timeoutMs: 2_000 };
   const members = urls.map((url) => endpoints.at(url));
-  await endDowngrade(await firstWithQuorum(clusterId, members, bounds), bounds);
+  await cancelDowngrade(await firstWithQuorum(clusterId, members, bounds), bounds);
 }
 
 /**
  * S2: records which member this machine now runs, before etcd can acknowledge anything as that
  * member. This lets it recognize an older disk that comes back.
  */
-async function noteMember({ host }: NodeResources, { data }: HostSurvey): Promise<void> {
+async function recordMember({ host }: NodeResources, { data }: HostCheck): Promise<void> {
   const owner = data.kind === 'readable' ? data.member : await host.readIdentity();
   const { memberId = null, clusterId = null } = owner ?? {};
   if (memberId !== null && clusterId !== null) await host.rememberMember({ memberId, clusterId });
@@ -65,9 +65,9 @@ async function noteMember({ host }: NodeResources, { data }: HostSurvey): Promis
  * S8: throws `E2D_DATA_CHANGED` if the data has changed since the start was decided. An etcd whose
  * data is gone would start empty under its old name.
  */
-export function refuseOtherData({ data }: HostSurvey, premise: 'data' | 'no-data'): void {
-  const isAsDecided = premise === 'data' ? data.kind === 'readable' : data.kind === 'none';
-  if (isAsDecided) return;
+export function refuseOtherData({ data }: HostCheck, premise: 'data' | 'no-data'): void {
+  const isExpected = premise === 'data' ? data.kind === 'readable' : data.kind === 'none';
+  if (isExpected) return;
   const found =
     'problem' in data
       ? data.problem

@@ -1,10 +1,10 @@
-import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
 import { withClientUrls } from '../backup/restore/living-mates.ts';
 import { isCertificateError, isEtcdAuthError, toEtcdFault } from '../etcd/client/etcd-fault.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
-const answersWithinMs = 1_000;
+const statusTimeoutMs = 1_000;
 
 /**
  * Checks whether the other members are serving, so that etcd can compare its data with theirs
@@ -12,9 +12,9 @@ const answersWithinMs = 1_000;
  * wait for each other, and if the first one had damaged data, it would keep all others from
  * serving.
  */
-export async function othersServe(
+export async function arePeersServing(
   { endpoints, config, gossip }: Pick<NodeResources, 'endpoints' | 'config' | 'gossip'>,
-  { data }: Pick<HostSurvey, 'data'>,
+  { data }: Pick<HostCheck, 'data'>,
 ): Promise<boolean> {
   const { member = null, members = [] } = data.kind === 'readable' ? data : {};
   const others = members.filter(({ id }) => id !== member?.memberId);
@@ -26,10 +26,10 @@ export async function othersServe(
     others.map((one) => ({ ...one, clientUrls: [] })),
     config.urls.clientAdvertise,
   );
-  const told = peers.map(({ clientUrl }) => clientUrl);
-  const urls = new Set([...guessed.flatMap(({ clientUrls }) => clientUrls), ...told]);
+  const advertised = peers.map(({ clientUrl }) => clientUrl);
+  const urls = new Set([...guessed.flatMap(({ clientUrls }) => clientUrls), ...advertised]);
   const serves = async (url: string) => {
-    const { leaderId } = await endpoints.at(url).status({ timeoutMs: answersWithinMs });
+    const { leaderId } = await endpoints.at(url).status({ timeoutMs: statusTimeoutMs });
     return leaderId !== null;
   };
   const answers = await Promise.all([...urls].map((url) => serves(url).catch(mayServe)));
@@ -38,6 +38,6 @@ export async function othersServe(
 
 /** S1: an etcd that rejects this node's credentials may be serving other clients. */
 function mayServe(problem: unknown): boolean {
-  const fault = toEtcdFault(problem);
-  return isCertificateError(fault) || isEtcdAuthError(fault);
+  const error = toEtcdFault(problem);
+  return isCertificateError(error) || isEtcdAuthError(error);
 }

@@ -1,9 +1,9 @@
-import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
 import type { EtcdLaunch } from '../../machines/facts.ts';
 import { requestedVersions } from '../../machines/rolling-restart/next-settings.ts';
 import type { RestoreStaging } from '../backup/restore/staging.ts';
 import { etcdTlsFlags } from '../certificates/tls.ts';
-import { readAuthorities } from '../certificates/trusted-authorities.ts';
+import { readTrustedCas } from '../certificates/trusted-authorities.ts';
 import { lackFinder } from '../config/missing-address.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
@@ -17,19 +17,19 @@ import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
 import { conditionOf, respondsTo } from '../etcd/process/vital-signs.ts';
 import type { Log } from '../log/create-log.ts';
 import type { EtcdProcess, Host } from '../runtime/host.ts';
-import type { ChosenEtcd } from './chosen-etcd.ts';
-import { adopted, withRedactedExit } from './discreet-etcd.ts';
+import type { EtcdSelector } from './chosen-etcd.ts';
+import { withRedactedExit, wrapAdoptedEtcd } from './discreet-etcd.ts';
 
-const respondsWithinMs = 3_000;
+const probeTimeoutMs = 3_000;
 
 interface EtcdHostParts {
   readonly config: NodeConfig;
   readonly log: Log;
   readonly endpoints: EndpointPool;
-  readonly chosen: ChosenEtcd;
+  readonly chosen: EtcdSelector;
   readonly disk: Pick<Host, 'readIdentity' | 'readOwner' | 'rememberMember'>;
   readonly staging: Pick<RestoreStaging, 'discard'>;
-  readonly surveyDisk: () => Promise<HostSurvey>;
+  readonly surveyDisk: () => Promise<HostCheck>;
   readonly warnOnce: (message: string) => void;
   /** Called for a launched and for an adopted etcd. */
   readonly onRunning: (etcd: RunningEtcd) => void;
@@ -54,8 +54,8 @@ export function realEtcdHost(parts: EtcdHostParts) {
     async vitalSigns(pid) {
       const [condition, responds, serves, missing] = await Promise.all([
         conditionOf(pid),
-        respondsTo('peer', pid, respondsWithinMs),
-        respondsTo('client', pid, respondsWithinMs),
+        respondsTo('peer', pid, probeTimeoutMs),
+        respondsTo('client', pid, probeTimeoutMs),
         findMissingAddress(),
       ]);
       // An etcd that listens on all addresses responds locally even if its advertised one is gone.
@@ -71,7 +71,7 @@ async function adopt(parts: EtcdHostParts, name: string): Promise<EtcdProcess | 
   const adoption = await adoptEtcd({ stateDir, dataDir, name, peerUrl, clientUrl });
   switch (adoption.kind) {
     case 'adopted':
-      return register(parts, adoption.etcd, adopted(adoption, config));
+      return register(parts, adoption.etcd, wrapAdoptedEtcd(adoption, config));
     case 'not-running':
       log.debug({ reason: adoption.reason }, 'No etcd was adopted.');
       return null;
@@ -112,7 +112,7 @@ async function start(
     etcdVersion: binaries.version,
     ...extra,
   });
-  const authorities = tls && (await readAuthorities(tls));
+  const authorities = tls && (await readTrustedCas(tls));
   const launched = await launchEtcd({
     exe: binaries.etcd,
     version: binaries.version,

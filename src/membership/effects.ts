@@ -8,7 +8,7 @@ import { readClusterVersions } from '../etcd/membership/cluster-versions.ts';
 import { concludeSize } from '../etcd/membership/conclude.ts';
 import { leaderTimeoutMs, type MembershipDeps } from '../etcd/membership/locked-work.ts';
 import { writeRestoredRecord } from '../etcd/membership/restored-record.ts';
-import { endRestoredDowngrade } from '../rolling-restart/downgrade.ts';
+import { cancelRestoredDowngrade } from '../rolling-restart/downgrade.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { toFault } from '../runtime/to-fault.ts';
@@ -22,11 +22,11 @@ export function membershipEffects(resources: NodeResources) {
   const { host, own, clock } = resources;
   return {
     addLearner: ({ peerUrl, ...request }, signal) =>
-      admitSelf(resources, request, signal, (deps) =>
+      addSelf(resources, request, signal, (deps) =>
         changeMembership({ kind: 'addLearner', peerUrl }, deps),
       ),
     replaceMember: ({ memberId, peerUrl, ...request }, signal) =>
-      admitSelf(resources, request, signal, (deps) => replaceMember({ memberId, peerUrl }, deps)),
+      addSelf(resources, request, signal, (deps) => replaceMember({ memberId, peerUrl }, deps)),
     changeMembership: (request, signal) =>
       changeWithQuorum(resources, request, signal, (deps) =>
         changeMembership(request.change, deps),
@@ -39,7 +39,7 @@ export function membershipEffects(resources: NodeResources) {
     },
     recordCluster: async ({ record, restored }, signal) => {
       if (restored === null) return recordCluster(resources, record, signal);
-      await endRestoredDowngrade(own, { signal });
+      await cancelRestoredDowngrade(own, { signal });
       const written = await writeRestoredRecord(own, { record, restored }, { signal });
       await host.concludeRestore(written, own);
       return written;
@@ -49,7 +49,7 @@ export function membershipEffects(resources: NodeResources) {
 }
 
 /** Makes a change that adds this node, after checking that it could start as a member. */
-function admitSelf(
+function addSelf(
   resources: NodeResources,
   request: LockRequest,
   signal: AbortSignal,
@@ -80,8 +80,8 @@ async function refuseVersion(
   if ((await host.fitEtcd(versions, signal)) === null) return null;
   // The version requested for the cluster takes precedence over this node's configuration.
   const ordered = requestedVersions(await readClusterRecord(endpoint, bounds));
-  const misfit = await host.fitEtcd({ ...versions, ordered }, signal);
-  return misfit && { rule: 'S23', sentence: `${misfit.sentence}: ${misfit.remedy}` };
+  const conflict = await host.fitEtcd({ ...versions, ordered }, signal);
+  return conflict && { rule: 'S23', sentence: `${conflict.sentence}: ${conflict.remedy}` };
 }
 
 /**

@@ -5,7 +5,7 @@ import {
   settledRecord,
 } from '../../machines/lifecycle/cluster-record.ts';
 import { pause } from '../clock/pause.ts';
-import { renewClusterRecord, writeClusterRecord } from '../etcd/membership/cluster-record.ts';
+import { repairClusterRecord, writeClusterRecord } from '../etcd/membership/cluster-record.ts';
 import { orderDeparture } from '../etcd/membership/member-orders.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
 
@@ -32,17 +32,17 @@ async function withdrawOwnDeparture(
   record: ClusterRecord,
   signal: AbortSignal,
 ): Promise<ClusterRecord> {
-  const ending = (record.leaving ?? []).filter(({ isEnding }) => isEnding);
-  if (ending.length === 0) return record;
+  const stopping = (record.leaving ?? []).filter(({ isEnding }) => isEnding);
+  if (stopping.length === 0) return record;
   const bounds = { signal, timeoutMs: 2_000 };
   const { memberId } = await own.status(bounds);
-  const member = ending.find(({ id }) => id === memberId);
+  const member = stopping.find(({ id }) => id === memberId);
   if (member === undefined) return record;
-  const order = { by: `e2d on ${config.host}`, member, at: clock.wallTime(), isOff: true };
-  return (await orderDeparture(own, order, bounds)).record;
+  const request = { by: `e2d on ${config.host}`, member, at: clock.wallTime(), isOff: true };
+  return (await orderDeparture(own, request, bounds)).record;
 }
 
-const recordLookEveryMs = 5_000;
+const recordCheckIntervalMs = 5_000;
 
 /**
  * Checks the cluster record periodically, and returns it once it had to be rewritten. A failed
@@ -58,8 +58,8 @@ export async function keepRecord(
     isOutdated(standing, record) ||
     isForeignRecord(standing, resources.belonging, peersOf(resources));
   for (;;) {
-    await pause(recordLookEveryMs, clock, signal);
-    const renewed = await renewClusterRecord(own, record, isWrong, { signal }).catch(() => null);
+    await pause(recordCheckIntervalMs, clock, signal);
+    const renewed = await repairClusterRecord(own, record, isWrong, { signal }).catch(() => null);
     if (renewed !== null) return renewed;
   }
 }

@@ -1,10 +1,10 @@
 import type { MemberId } from '../../machines/facts.ts';
 import { pause } from '../clock/pause.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { orderDeparture, readOrders } from '../etcd/membership/member-orders.ts';
+import { orderDeparture, readClusterRequests } from '../etcd/membership/member-orders.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
-const lookEveryMs = 250;
+const pollIntervalMs = 250;
 
 /**
  * Requests the removal of the local member, and waits until it is removed. The steward on another
@@ -19,8 +19,8 @@ export async function leaveCluster(
   for (;;) {
     // A leader election may be in progress.
     const members = await requestOwnDeparture(resources, name, signal).catch(() => null);
-    if (members !== null) return hasLeft(resources, members, signal);
-    await pause(lookEveryMs, resources.clock, signal);
+    if (members !== null) return waitUntilRemoved(resources, members, signal);
+    await pause(pollIntervalMs, resources.clock, signal);
   }
 }
 
@@ -45,26 +45,26 @@ async function requestOwnDeparture(
     .flatMap(({ clientUrls }) => clientUrls)
     .map((url) => endpoints.at(url));
   if (others.length === 0) return { id, others };
-  const { record } = await readOrders(own, bounds);
+  const { record } = await readClusterRequests(own, bounds);
   // Keep an operator's removal request, which outlasts this node's shutdown.
-  const isTold = record.leaving?.some((one) => one.id === id && one.isEnding !== true);
+  const isOperatorRequested = record.leaving?.some((one) => one.id === id && one.isEnding !== true);
   const member = { id, name, mayReturn: true, isEnding: true } as const;
-  const order = { by: `e2d on ${config.host}`, member, at: clock.wallTime() };
-  if (isTold !== true) await orderDeparture(own, order, bounds);
+  const request = { by: `e2d on ${config.host}`, member, at: clock.wallTime() };
+  if (isOperatorRequested !== true) await orderDeparture(own, request, bounds);
   return { id, others };
 }
 
-async function hasLeft(
+async function waitUntilRemoved(
   { clock }: NodeResources,
   { id, others }: Membership,
   signal: AbortSignal,
 ): Promise<null> {
   const bounds = { signal, timeoutMs: 2_000 };
   while (others.length > 0) {
-    const asked = others.map((etcd) => etcd.memberList(bounds));
-    const list = await Promise.any(asked).catch(() => null);
+    const requests = others.map((etcd) => etcd.memberList(bounds));
+    const list = await Promise.any(requests).catch(() => null);
     if (list !== null && !list.members.some((member) => member.id === id)) return null;
-    await pause(lookEveryMs, clock, signal);
+    await pause(pollIntervalMs, clock, signal);
   }
   return null;
 }

@@ -1,31 +1,38 @@
 import { distinctUntilChanged, filter, map, type Observable, of, switchMap } from 'rxjs';
 import type { ClusterAnswer, Peer } from '../../machines/facts.ts';
-import type { Seeker } from '../../machines/lifecycle/choose-cluster.ts';
+import type { ClusterQuery } from '../../machines/lifecycle/choose-cluster.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
-import { firstToList, probeMembers$ } from '../etcd/probes/probe-members.ts';
-import { type SurveyTarget, surveyCluster$, surveyOnce$ } from '../etcd/probes/survey-cluster.ts';
+import { firstAvailableLister, probeMembers$ } from '../etcd/probes/probe-members.ts';
+import {
+  type ClusterProbeTarget,
+  probeClusters$,
+  probeClustersOnce$,
+} from '../etcd/probes/survey-cluster.ts';
 import { probeIntervalFor } from '../runtime/cadence.ts';
 import type { Observers } from '../runtime/driver.ts';
 import { probeTimeoutMs, probeTiming } from '../runtime/probe-timing.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 
-const surveyPauseMs = 100;
-const successorPauseMs = 3_000;
+const probeDelayMs = 100;
+const successorProbeDelayMs = 3_000;
 
 export function membershipObservers(resources: ReadOnlyNodeResources) {
   return {
     observeMembers: () => observeMembers(resources),
     surveyCluster: (seeker) =>
-      surveyClusters(resources, seeker, {
-        pauseMs: probeIntervalFor(resources.config, surveyPauseMs),
+      probeClusters(resources, seeker, {
+        pauseMs: probeIntervalFor(resources.config, probeDelayMs),
       }),
     surveySuccessor: (seeker) =>
-      surveyClusters(resources, seeker, { pauseMs: successorPauseMs, isRelevant: showsCluster }),
+      probeClusters(resources, seeker, {
+        pauseMs: successorProbeDelayMs,
+        isRelevant: showsCluster,
+      }),
     // The local cluster is healthy, so its own members are not probed.
     surveyRivals: ({ seeker, clientUrls }) =>
-      surveyClusters(resources, seeker, {
-        pauseMs: successorPauseMs,
+      probeClusters(resources, seeker, {
+        pauseMs: successorProbeDelayMs,
         isRelevant: showsCluster,
         isTarget: ({ clusterId, clientUrl }) =>
           clusterId !== seeker.clusterId && clientUrls.includes(clientUrl),
@@ -40,7 +47,7 @@ function observeMembers(resources: ReadOnlyNodeResources): Observable<NodeEvent>
     switchMap((urls) =>
       probeMembers$({
         ...probeTiming(resources),
-        endpoint: firstToList(urls.map((url) => endpoints.at(url))),
+        endpoint: firstAvailableLister(urls.map((url) => endpoints.at(url))),
         endpoints,
         everyMs$: resources.membersEveryMs$,
         now$: livenessChanges$(resources),
@@ -58,7 +65,7 @@ function observeMembers(resources: ReadOnlyNodeResources): Observable<NodeEvent>
   );
 }
 
-interface SurveyPlan {
+interface ProbePlan {
   readonly pauseMs: number;
   /** Selects the peers to probe. Default: all. */
   readonly isTarget?: (peer: Peer) => boolean;
@@ -67,21 +74,21 @@ interface SurveyPlan {
 }
 
 /** Repeatedly asks the peers' etcds which cluster they belong to. */
-function surveyClusters(
+function probeClusters(
   resources: ReadOnlyNodeResources,
-  seeker: Seeker,
-  { pauseMs, isTarget = () => true, isRelevant = () => true }: SurveyPlan,
+  seeker: ClusterQuery,
+  { pauseMs, isTarget = () => true, isRelevant = () => true }: ProbePlan,
 ): Observable<NodeEvent> {
   const { config, clock, endpoints, scheduler } = resources;
   // S22: an etcd at this node's own address is never another member.
-  const isElsewhere = ({ clientUrl }: SurveyTarget) => clientUrl !== config.urls.clientAdvertise;
-  return surveyCluster$({
+  const isRemote = ({ clientUrl }: ClusterProbeTarget) => clientUrl !== config.urls.clientAdvertise;
+  return probeClusters$({
     targets$: peers$(resources).pipe(
-      map((peers) => targetsIn(peers.filter(isTarget)).filter(isElsewhere)),
+      map((peers) => targetsIn(peers.filter(isTarget)).filter(isRemote)),
     ),
     pauseMs,
     scheduler,
-    survey$: surveyOnce$({ endpoints, seeker }, probeTimeoutMs),
+    survey$: probeClustersOnce$({ endpoints, seeker }, probeTimeoutMs),
   }).pipe(
     filter(isRelevant),
     map((answer) => ({ type: 'cluster.surveyed', atMs: clock.nowMs(), answer })),
@@ -93,7 +100,7 @@ function showsCluster(answer: ClusterAnswer): boolean {
 }
 
 /** Selects the nodes that run etcd or have data. Dead ones count, as gossip may be wrong. */
-function targetsIn(peers: readonly Peer[]): readonly SurveyTarget[] {
+function targetsIn(peers: readonly Peer[]): readonly ClusterProbeTarget[] {
   return peers
     .filter(({ status, data }) => status === 'running' || data === 'readable')
     .map((peer) => {

@@ -4,7 +4,7 @@ import { createEffects } from './effects.ts';
 import { createObservers } from './observers.ts';
 
 /** Returns the actors of a normal node, as opposed to one that only observes. */
-export function actingActors(
+export function activeNodeActors(
   resources: NodeResources,
 ): Pick<DriverOptions, 'effects' | 'observers'> {
   return { effects: createEffects(resources), observers: createObservers(resources) };

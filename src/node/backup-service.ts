@@ -4,11 +4,11 @@ import type { TakenSnapshot } from '../../machines/backup/snapshot-facts.ts';
 import { backupNameOf, backupsIn, refuseEncrypted } from '../backup/snapshots/backup-names.ts';
 import { readStored } from '../backup/snapshots/fetch-snapshot.ts';
 import type { OpenSnapshots } from '../backup/snapshots/open-snapshots.ts';
-import type { LongAnswer } from '../control/line-exchange.ts';
-import { admit } from '../control/remote-server.ts';
+import type { StreamedResponse } from '../control/line-exchange.ts';
+import { authenticate } from '../control/remote-server.ts';
 import type { RemoteCaller } from '../control/roles.ts';
 import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
-import { written } from './http-text.ts';
+import { httpResponse } from './http-text.ts';
 
 /** A node's backup store, and how to take a snapshot into it. */
 export interface BackupParts {
@@ -28,24 +28,27 @@ const json = { type: 'application/json' };
  * takes one. Returns null for any other request. A backup contains all of etcd's data, so every
  * request needs an operator certificate.
  */
-export function answerBackups(
+export function handleBackupRequest(
   line: string,
   socket: Socket,
   parts: BackupParts | null,
-): string | LongAnswer | null {
-  const [, method = '', asked = ''] = /^(\S+) (\/[^\s?]*)/.exec(line) ?? [];
-  if (asked !== path && !asked.startsWith(`${path}/`)) return null;
+): string | StreamedResponse | null {
+  const [, method = '', requestPath = ''] = /^(\S+) (\/[^\s?]*)/.exec(line) ?? [];
+  if (requestPath !== path && !requestPath.startsWith(`${path}/`)) return null;
   // Unauthorized callers do not get the longer timeout.
   const caller = callerOf(socket);
-  if (typeof caller === 'string') return written(403, `${caller}\n`);
-  if (parts === null) return written(404, 'this node has no backup store for this API\n');
-  const gone = new AbortController();
-  socket.once('close', () => gone.abort());
-  const name = asked.slice(path.length + 1);
-  return { idleMs, chunks: answer({ method, name, caller, parts, signal: gone.signal }) };
+  if (typeof caller === 'string') return httpResponse(403, `${caller}\n`);
+  if (parts === null) return httpResponse(404, 'this node has no backup store for this API\n');
+  const disconnected = new AbortController();
+  socket.once('close', () => disconnected.abort());
+  const name = requestPath.slice(path.length + 1);
+  return {
+    idleMs,
+    chunks: streamResponse({ method, name, caller, parts, signal: disconnected.signal }),
+  };
 }
 
-interface Asking {
+interface BackupRequest {
   readonly method: string;
   /** Empty if the request names no backup. */
   readonly name: string;
@@ -54,15 +57,15 @@ interface Asking {
   readonly signal: AbortSignal;
 }
 
-interface Fetched {
+interface Download {
   readonly head: string;
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-async function* answer(asking: Asking): AsyncGenerator<string | Uint8Array> {
-  const found = await answerTo(asking).catch((problem: unknown) => {
+async function* streamResponse(request: BackupRequest): AsyncGenerator<string | Uint8Array> {
+  const found = await route(request).catch((problem: unknown) => {
     if (!(problem instanceof E2dError)) throw problem;
-    return written(503, `${textWithRemedy(problem)}\n`);
+    return httpResponse(503, `${textWithRemedy(problem)}\n`);
   });
   if (typeof found === 'string') {
     yield found;
@@ -73,16 +76,16 @@ async function* answer(asking: Asking): AsyncGenerator<string | Uint8Array> {
   yield* found.chunks;
 }
 
-async function answerTo({
+async function route({
   method,
   name,
   caller,
   parts,
   signal,
-}: Asking): Promise<string | Fetched> {
+}: BackupRequest): Promise<string | Download> {
   if (method === 'GET') return name === '' ? list(parts, signal) : fetch(name, parts, signal);
   if (method === 'POST' && name === '') return take(caller, parts, signal);
-  return written(405, `GET ${path}, GET ${path}/NAME or POST ${path}\n`);
+  return httpResponse(405, `GET ${path}, GET ${path}/NAME or POST ${path}\n`);
 }
 
 /** Returns the caller, or a message that says why it is refused. */
@@ -90,7 +93,7 @@ function callerOf(socket: Socket): RemoteCaller | string {
   if (!(socket instanceof TLSSocket)) {
     return 'backups require TLS: start the node with certificates';
   }
-  const admitted = admit(socket);
+  const admitted = authenticate(socket);
   if ('error' in admitted) {
     const { message, remedy = '' } = admitted.error;
     return `${message}: ${remedy}`;
@@ -103,26 +106,26 @@ function callerOf(socket: Socket): RemoteCaller | string {
 async function list({ open }: BackupParts, signal: AbortSignal): Promise<string> {
   const { entries } = await (await open()).catalogue.list({ signal });
   const names = [...backupsIn(entries).keys()];
-  return written(200, JSON.stringify(names.length === 0 ? null : names), json);
+  return httpResponse(200, JSON.stringify(names.length === 0 ? null : names), json);
 }
 
 async function fetch(
   name: string,
   { open }: BackupParts,
   signal: AbortSignal,
-): Promise<string | Fetched> {
+): Promise<string | Download> {
   if (!/^snapshot-\d{8}_\d{6}\.db\.gz$/.test(name)) {
-    return written(
+    return httpResponse(
       400,
       'invalid backup name: expected a name like snapshot-20261121_100000.db.gz\n',
     );
   }
   const snapshots = await open();
   const entry = backupsIn((await snapshots.catalogue.list({ signal })).entries).get(name);
-  if (entry === undefined) return written(404, `backup ${name} not found\n`);
+  if (entry === undefined) return httpResponse(404, `backup ${name} not found\n`);
   refuseEncrypted(entry);
   const chunks = await readStored(entry, snapshots, { signal });
-  const head = written(200, '', { type: 'application/gzip', sizeBytes: entry.storedBytes });
+  const head = httpResponse(200, '', { type: 'application/gzip', sizeBytes: entry.storedBytes });
   return { head, chunks };
 }
 
@@ -136,5 +139,5 @@ async function take(
   const { entries } = await (await open()).catalogue.list({ signal });
   const takenAt = entries.find((entry) => entry.id === id)?.takenAt ?? id;
   const taken = { message: 'backup successfully', filename: backupNameOf(takenAt), filesize };
-  return written(200, JSON.stringify(taken), json);
+  return httpResponse(200, JSON.stringify(taken), json);
 }

@@ -1,7 +1,7 @@
 import { BehaviorSubject } from 'rxjs';
 import type { DataOwner } from '../../machines/disk-facts.ts';
 import type { Member } from '../../machines/facts.ts';
-import { belongingOf } from '../../machines/lifecycle/strangers.ts';
+import { affiliationOf } from '../../machines/lifecycle/strangers.ts';
 import { announcementOf } from '../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import { votersOf } from '../../machines/quorum.ts';
@@ -12,7 +12,7 @@ import { withOwnEtcd } from '../etcd/client/own-endpoint.ts';
 import { FormerMembers } from '../peers/former-members.ts';
 import type { PeerGossip } from '../peers/peer-gossip.ts';
 import {
-  memberListFrom,
+  memberListUrls,
   membersProbeEveryMs,
   ownProbeEveryMs,
   probeIntervalFor,
@@ -23,9 +23,9 @@ import { hostOf } from '../runtime/host-of.ts';
 import type { NodeResources, ReadOnlyNodeResources } from '../runtime/resources.ts';
 
 /** The parts of a node. The host and the network may be real or simulated. */
-export interface NodeParts<Reached extends ReadOnlyHost = Host>
+export interface NodeParts<HostType extends ReadOnlyHost = Host>
   extends Pick<
-    NodeResources<Reached>,
+    NodeResources<HostType>,
     | 'config'
     | 'clock'
     | 'scheduler'
@@ -43,23 +43,23 @@ export interface NodeParts<Reached extends ReadOnlyHost = Host>
    * Creates the chart's effects and observers. This decides whether the node acts or only observes.
    */
   readonly actors: (
-    resources: NodeResources<Reached>,
+    resources: NodeResources<HostType>,
   ) => Pick<DriverOptions, 'effects' | 'observers'>;
   readonly toFault: DriverOptions['toFault'];
   readonly record: DriverOptions['record'];
 }
 
-export interface ComposedNode<Reached extends ReadOnlyHost = Host> {
+export interface ComposedNode<HostType extends ReadOnlyHost = Host> {
   readonly driver: Driver;
-  readonly resources: NodeResources<Reached>;
+  readonly resources: NodeResources<HostType>;
   /** Releases all of the node's resources. etcd keeps running, unless the chart has stopped it. */
   release(): Promise<void>;
 }
 
 /** Assembles a node: the chart, its input streams, and the resources that its effects use. */
-export function composeNode<Reached extends ReadOnlyHost>(
-  parts: NodeParts<Reached>,
-): ComposedNode<Reached> {
+export function composeNode<HostType extends ReadOnlyHost>(
+  parts: NodeParts<HostType>,
+): ComposedNode<HostType> {
   const { config, settings, clock, toFault, record, host } = parts;
   const endpoints = withOwnEtcd(parts.endpoints, {
     clientUrl: config.urls.clientAdvertise,
@@ -69,7 +69,7 @@ export function composeNode<Reached extends ReadOnlyHost>(
   const ownEveryMs$ = new BehaviorSubject(0);
   const membersEveryMs$ = new BehaviorSubject(0);
   const listFrom$ = new BehaviorSubject<readonly string[]>([config.urls.clientAdvertise]);
-  const resources: NodeResources<Reached> = {
+  const resources: NodeResources<HostType> = {
     ...parts,
     endpoints,
     own: endpoints.at(config.urls.clientAdvertise),
@@ -92,7 +92,7 @@ export function composeNode<Reached extends ReadOnlyHost>(
     voters: [],
   };
   const announce = announcer(resources);
-  const members = memberFollower(resources);
+  const members = memberTracker(resources);
   const driver = new Driver({
     settings,
     ...parts.actors(resources),
@@ -100,7 +100,7 @@ export function composeNode<Reached extends ReadOnlyHost>(
     toFault,
     record,
     settled: (snapshot) => {
-      resources.belonging = belongingOf(snapshot.context);
+      resources.belonging = affiliationOf(snapshot.context);
       const { requiredSize } = snapshot.context.identity;
       if (requiredSize > 0) resources.requiredSize = requiredSize;
       for (const { name, machine, liveness } of snapshot.context.peers) {
@@ -109,7 +109,7 @@ export function composeNode<Reached extends ReadOnlyHost>(
       }
       resources.voters = votersOf(snapshot.context.observation?.members ?? []);
       ownEveryMs$.next(probeIntervalFor(config, ownProbeEveryMs(snapshot)));
-      listFrom$.next(memberListFrom(snapshot));
+      listFrom$.next(memberListUrls(snapshot));
       const membersEveryMs = membersProbeEveryMs(snapshot, config.healthCheckIntervalMs);
       membersEveryMs$.next(probeIntervalFor(config, membersEveryMs));
       members.follow(snapshot);
@@ -143,14 +143,14 @@ function ownerReader(host: ReadOnlyHost): (etcd: EtcdProcess | null) => Promise<
 
 /** Returns a function that gossips this node's state whenever it changes. */
 function announcer(resources: ReadOnlyNodeResources): (snapshot: NodeSnapshot) => void {
-  let told = '';
+  let lastAnnounced = '';
   return (snapshot) => {
     const { gossip } = resources;
     if (gossip === null || snapshot.status !== 'active') return;
     const announcement = announcementOf(snapshot);
     const text = JSON.stringify(announcement);
-    if (text === told) return;
-    told = text;
+    if (text === lastAnnounced) return;
+    lastAnnounced = text;
     gossip.announce(announcement);
   };
 }
@@ -162,7 +162,7 @@ function announcer(resources: ReadOnlyNodeResources): (snapshot: NodeSnapshot) =
  * one was restored from, in case they return. It assumes that all nodes use this node's gossip
  * port, which is nearly always true.
  */
-function memberFollower(resources: ReadOnlyNodeResources): {
+function memberTracker(resources: ReadOnlyNodeResources): {
   readonly follow: (snapshot: NodeSnapshot) => void;
   readonly stop: () => void;
 } {
@@ -178,12 +178,12 @@ function memberFollower(resources: ReadOnlyNodeResources): {
   const former = new FormerMembers(resources, seek);
   const follow = ({ context }: NodeSnapshot) => {
     if (resources.gossip !== null) former.follow(context.identity.formerMembers ?? []);
-    const seen = context.observation?.members ?? null;
-    if (seen === null || seen === members) return;
-    members = seen;
+    const observed = context.observation?.members ?? null;
+    if (observed === null || observed === members) return;
+    members = observed;
     endpoints.keepOnly([
       config.urls.clientAdvertise,
-      ...seen.flatMap(({ clientUrls }) => clientUrls),
+      ...observed.flatMap(({ clientUrls }) => clientUrls),
       ...context.peers.map(({ clientUrl }) => clientUrl),
     ]);
     seek();

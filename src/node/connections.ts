@@ -1,4 +1,4 @@
-import { quorumWitnesses } from '../../machines/member/status.ts';
+import { peersReportingQuorum } from '../../machines/member/status.ts';
 import { votersOf } from '../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { isSecure } from '../../machines/schemes.ts';
@@ -35,7 +35,7 @@ export interface Connections {
   readonly stop: () => void;
 }
 
-const nothing = { watch: null, certificates: null, distrust: null } as const;
+const withoutTls = { watch: null, certificates: null, distrust: null } as const;
 
 /** Opens the connections. Rejects with `E2D_TLS_FILE` if a certificate file cannot be read. */
 export async function openConnections(
@@ -49,7 +49,7 @@ export async function openConnections(
   const dialled = localDialOverrides(config.urls);
   if (tls === null || files === null) {
     const endpoints = createEndpointPool({ onFault, dialled });
-    return { endpoints, ...nothing, stop: () => undefined };
+    return { endpoints, ...withoutTls, stop: () => undefined };
   }
   const watch = await CertificateWatch.start(tls, { ...parts, caKeyFile, urls: config.urls });
   const { shown } = watch;
@@ -64,9 +64,9 @@ export async function openConnections(
     takeUp: () => watch.look(),
   });
   // Over plain HTTP there is no client certificate, so no CN identifies a user.
-  const isShown = isSecure(config.urls.clientAdvertise);
+  const presentsCertificate = isSecure(config.urls.clientAdvertise);
   const serverKey = () => readTlsFile(tls.server.keyFile);
-  const user = isShown ? { ...parts, shown, serverKey, own } : null;
+  const user = presentsCertificate ? { ...parts, shown, serverKey, own } : null;
   const certificates = new FileCertificateManager({
     ...parts,
     tls,
@@ -76,7 +76,7 @@ export async function openConnections(
     user,
     cluster: () => knownMembers(config, snapshot()),
   });
-  const witnesses = () => quorumWitnesses(snapshot().context);
+  const witnesses = () => peersReportingQuorum(snapshot().context);
   const distrust = watchCertificateRejection({ ...parts, tls, witnesses });
   return {
     endpoints,

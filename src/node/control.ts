@@ -2,16 +2,16 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { StatusReport } from '../../machines/status-report.ts';
-import { wholeSeconds } from '../backup/reports/snapshot-status.ts';
+import { formatWholeSeconds } from '../backup/reports/snapshot-status.ts';
 import { systemClock } from '../clock/clock.ts';
 import { startPolling } from '../clock/keep-looking.ts';
 import { schemesOf } from '../config/listeners.ts';
-import type { Ways } from '../config/load-config.ts';
+import type { LocalAccessConfig } from '../config/load-config.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { controlSocketOf } from '../config/paths.ts';
 import { type ControlServerOptions, serveControl } from '../control/control-server.ts';
 import { type RemoteControl, serveRemoteControl } from '../control/remote-server.ts';
-import type { Asked, ControlMethod, ControlMethods } from '../control/requests.ts';
+import type { ControlMethod, ControlMethods, RequestRecord } from '../control/requests.ts';
 import { findMissingDisk } from '../disk/missing-disk.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { ensureDataDir } from '../etcd/data-dir/ensure-data-dir.ts';
@@ -19,7 +19,7 @@ import { acquireStateLock, type StateLock } from '../etcd/data-dir/state-lock.ts
 import { pathExists } from '../files/is-file.ts';
 import type { Log } from '../log/create-log.ts';
 import type { HttpNode, HttpServer } from './http-server.ts';
-import { keepOpen } from './keep-open.ts';
+import { openWithRetry } from './keep-open.ts';
 import { clearLastExit, writeLastExit } from './last-end.ts';
 
 /** A node's admin methods, which always include `status`. */
@@ -28,7 +28,7 @@ type OwnMethods = ControlMethods & { readonly status: () => StatusReport };
 type HttpCallbacks = Pick<HttpNode, 'standsNow' | 'backups'>;
 
 /** Something that a node needs before it can run. */
-interface EarlyWait {
+interface StartupWait {
   readonly sentence: string;
   readonly remedy?: string | undefined;
 }
@@ -47,14 +47,14 @@ export class NodeControl {
   readonly #log: Log;
   readonly #methods: Record<string, ControlMethod> = {};
   #node: OwnMethods | null = null;
-  #asked: HttpCallbacks = { standsNow: async () => false };
-  #wait: EarlyWait & { readonly sinceMs: number } = { sentence: 'it is starting.', sinceMs: 0 };
-  #ways: Ways | null = null;
+  #httpCallbacks: HttpCallbacks = { standsNow: async () => false };
+  #wait: StartupWait & { readonly sinceMs: number } = { sentence: 'it is starting.', sinceMs: 0 };
+  #accessConfig: LocalAccessConfig | null = null;
   #lock: StateLock | null = null;
   #socket: Server | null = null;
   #http: Server | null = null;
   #remote: Server | null = null;
-  #steppedAtMs = 0;
+  #lastStepAtMs = 0;
 
   constructor(log: Log) {
     this.#log = log;
@@ -62,34 +62,34 @@ export class NodeControl {
 
   /** Returns the node's status, or an error while it cannot run yet. */
   status(): StatusReport | E2dError {
-    return this.#node?.status() ?? this.#notYet();
+    return this.#node?.status() ?? this.#notReadyError();
   }
 
   noteStep({ atMs }: { readonly atMs: number }): void {
-    this.#steppedAtMs = atMs;
+    this.#lastStepAtMs = atMs;
   }
 
   /** The time since the last step of the chart. */
   quietMs(): number {
-    return systemClock.nowMs() - this.#steppedAtMs;
+    return systemClock.nowMs() - this.#lastStepAtMs;
   }
 
   /** Records what the node is waiting for, and opens the listeners that can already be opened. */
-  async waitFor(wait: EarlyWait, ways: Ways): Promise<void> {
+  async waitFor(wait: StartupWait, access: LocalAccessConfig): Promise<void> {
     if (wait.sentence !== this.#wait.sentence) {
       this.#wait = { ...wait, sinceMs: systemClock.nowMs() };
     }
-    await this.#settleOn(ways);
+    await this.#applyConfig(access);
     // The node reports these errors later, once it needs the listeners.
-    await this.#openHttp(ways).catch(() => undefined);
-    await this.#openEarlySocket(ways).catch(() => undefined);
+    await this.#openHttp(access).catch(() => undefined);
+    await this.#openEarlySocket(access).catch(() => undefined);
   }
 
   /**
    * Locks the state dir. An existing lock is taken again, because another disk may have been
    * mounted there. Throws `E2D_ALREADY_RUNNING`.
    */
-  async takeStateDir(stateDir: string): Promise<void> {
+  async lockStateDir(stateDir: string): Promise<void> {
     await this.#lock?.release();
     this.#lock = null;
     this.#lock = await acquireStateLock(stateDir);
@@ -97,7 +97,7 @@ export class NodeControl {
   }
 
   /** Records in the state dir why the node exits. `thrown` is null for a requested stop. */
-  async leaveWord(thrown: unknown): Promise<void> {
+  async recordExit(thrown: unknown): Promise<void> {
     if (this.#lock === null) return;
     const stateDir = dirname(this.#lock.path);
     await writeLastExit(stateDir, thrown, systemClock.wallTime()).catch((problem: unknown) =>
@@ -110,17 +110,17 @@ export class NodeControl {
    * Throws `E2D_CONTROL_SOCKET` and `E2D_TLS_FILE`.
    */
   async serve(config: NodeConfig, methods: OwnMethods, asked: HttpCallbacks): Promise<void> {
-    await this.#settleOn(config);
-    this.#asked = asked;
+    await this.#applyConfig(config);
+    this.#httpCallbacks = asked;
     Object.assign(this.#methods, methods);
     this.#node = methods;
     await this.#openSocket(config);
     // On this machine, "e2d inspect --bundle" reads the state directory itself.
     const bundle: ControlMethod = async (request) =>
       (await import('./bundle/serve-bundle.ts')).serveBundle(config, request);
-    const service = { methods: { ...methods, bundle }, onAsked: this.#onAsked };
+    const service = { methods: { ...methods, bundle }, onAsked: this.#onRequest };
     const parts = { clock: systemClock, log: this.#log };
-    this.#remote = await keepOpen(() => openRemote(config, service, this.#log), parts);
+    this.#remote = await openWithRetry(() => openRemote(config, service, this.#log), parts);
     await this.#openHttp(config);
   }
 
@@ -140,75 +140,76 @@ export class NodeControl {
   }
 
   /** Closes the listeners if their configuration has changed. */
-  async #settleOn({ dataDir, stateDir, http, tls, observes }: Ways): Promise<void> {
-    const ways = { dataDir, stateDir, http, tls, observes };
-    if (this.#ways !== null && !isDeepStrictEqual(ways, this.#ways)) await this.hangUp();
-    this.#ways = ways;
+  async #applyConfig({ dataDir, stateDir, http, tls, observes }: LocalAccessConfig): Promise<void> {
+    const access = { dataDir, stateDir, http, tls, observes };
+    if (this.#accessConfig !== null && !isDeepStrictEqual(access, this.#accessConfig))
+      await this.hangUp();
+    this.#accessConfig = access;
   }
 
-  async #openEarlySocket({ dataDir, stateDir }: Ways): Promise<void> {
+  async #openEarlySocket({ dataDir, stateDir }: LocalAccessConfig): Promise<void> {
     if (this.#socket !== null) return;
     // Create nothing in a directory that a disk will later be mounted over (S1).
     if ((await findMissingDisk(stateDir, { dataDir, env: process.env })) !== null) return;
     await ensureDataDir(dataDir);
-    if (this.#lock === null) await this.takeStateDir(stateDir);
+    if (this.#lock === null) await this.lockStateDir(stateDir);
     await this.#openSocket({ stateDir });
   }
 
-  async #openSocket({ stateDir }: Pick<Ways, 'stateDir'>): Promise<void> {
+  async #openSocket({ stateDir }: Pick<LocalAccessConfig, 'stateDir'>): Promise<void> {
     const log = this.#log;
-    const notYet = () => (this.#node === null ? this.#notYet() : null);
-    const parts = { onAsked: this.#onAsked, notYet, log };
-    const open = () => keepSocket(controlSocketOf(stateDir), this.#methods, parts);
-    this.#socket ??= await keepOpen(open, { clock: systemClock, log });
+    const notReadyError = () => (this.#node === null ? this.#notReadyError() : null);
+    const parts = { onAsked: this.#onRequest, notReadyError, log };
+    const open = () => serveSocket(controlSocketOf(stateDir), this.#methods, parts);
+    this.#socket ??= await openWithRetry(open, { clock: systemClock, log });
   }
 
-  async #openHttp(ways: Ways): Promise<void> {
+  async #openHttp(access: LocalAccessConfig): Promise<void> {
     const node: HttpNode = {
       status: () => this.status(),
-      standsNow: (standing) => this.#asked.standsNow(standing),
-      backups: () => this.#asked.backups?.() ?? null,
+      standsNow: (standing) => this.#httpCallbacks.standsNow(standing),
+      backups: () => this.#httpCallbacks.backups?.() ?? null,
     };
     const parts = { clock: systemClock, log: this.#log };
-    this.#http ??= await keepOpen(() => openHttp(ways, node, this.#log), parts);
+    this.#http ??= await openWithRetry(() => openHttp(access, node, this.#log), parts);
   }
 
-  #notYet(): E2dError {
+  #notReadyError(): E2dError {
     const { sentence, remedy, sinceMs } = this.#wait;
-    const waited = wholeSeconds(systemClock.nowMs() - sinceMs);
+    const waited = formatWholeSeconds(systemClock.nowMs() - sinceMs);
     return new E2dError(`This node is not ready yet (waiting for ${waited}): ${sentence}`, {
       code: 'E2D_NOT_READY',
       ...(remedy === undefined ? {} : { remedy }),
     });
   }
 
-  readonly #onAsked = (asked: Asked): void => {
+  readonly #onRequest = (asked: RequestRecord): void => {
     // Requests to a waiting node are refused repeatedly, which is not worth a warning.
     if (this.#node !== null) logAdminRequest(asked, this.#log);
   };
 }
 
-const lookEveryMs = 2_000;
+const checkIntervalMs = 2_000;
 
 /** Serves the socket, and recreates it if its directory is removed. */
-async function keepSocket(
+async function serveSocket(
   path: string,
   methods: ControlMethods,
   { log, ...service }: ControlServerOptions & { readonly log: Log },
 ): Promise<Server> {
   let served = await serveControl(path, methods, service);
-  const look = async () => {
-    if (await pathExists(path)) return lookEveryMs;
+  const check = async () => {
+    if (await pathExists(path)) return checkIntervalMs;
     // Close the old server first, because closing removes the socket file.
     await served.close();
     await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch(() => undefined);
-    const anew = await serveControl(path, methods, service).catch(() => null);
-    if (anew === null) return lookEveryMs;
-    served = anew;
+    const recreated = await serveControl(path, methods, service).catch(() => null);
+    if (recreated === null) return checkIntervalMs;
+    served = recreated;
     log.warn(`Recreated the control socket ${path}, which was deleted from the state directory.`);
-    return lookEveryMs;
+    return checkIntervalMs;
   };
-  const { stop } = startPolling(look, { clock: systemClock, firstAfterMs: lookEveryMs });
+  const { stop } = startPolling(check, { clock: systemClock, firstAfterMs: checkIntervalMs });
   return {
     close: () => {
       stop();
@@ -217,26 +218,30 @@ async function keepSocket(
   };
 }
 
-async function openHttp({ http, tls }: Ways, node: HttpNode, log: Log): Promise<HttpServer | null> {
+async function openHttp(
+  { http, tls }: LocalAccessConfig,
+  node: HttpNode,
+  log: Log,
+): Promise<HttpServer | null> {
   if (http === null) return null;
   const { serveHttp } = await import('./http-server.ts');
   // Follows etcd's client URLs: TLS is used as soon as they advertise it.
-  const secured =
+  const tlsOptions =
     tls === null || schemesOf(tls).told === 'http'
       ? null
       : {
           files: { caCertFile: tls.caCertFile, ...tls.server },
           onTrouble: (sentence: string) => log.warn(`The health and metrics server ${sentence}`),
         };
-  const server = await serveHttp(http, node, secured);
-  const scheme = secured === null ? 'http' : 'https';
+  const server = await serveHttp(http, node, tlsOptions);
+  const scheme = tlsOptions === null ? 'http' : 'https';
   log.info(`Serving health checks and metrics at ${scheme}://${server.address}.`);
   return server;
 }
 
 async function openRemote(
   { remoteControl }: NodeConfig,
-  service: { readonly methods: ControlMethods; readonly onAsked: (asked: Asked) => void },
+  service: { readonly methods: ControlMethods; readonly onAsked: (asked: RequestRecord) => void },
   log: Log,
 ): Promise<RemoteControl | null> {
   if (remoteControl === null) return null;
@@ -246,7 +251,7 @@ async function openRemote(
     port,
     files,
     service,
-    onTurnedAway: (sentence) => log.debug({ rule: 'S20' }, `Admin API: ${sentence}`),
+    onRejected: (sentence) => log.debug({ rule: 'S20' }, `Admin API: ${sentence}`),
     onTrouble: (sentence) => log.warn(sentence),
   });
   log.info({ host, port: remote.port }, 'Serving the admin API.');
@@ -255,7 +260,7 @@ async function openRemote(
 
 /** Logs a request: a refusal at warn level, a command at info, and a read-only query at trace. */
 export function logAdminRequest(
-  { caller, method, parameters, isOrder, refusal }: Asked,
+  { caller, method, parameters, isOrder, refusal }: RequestRecord,
   log: Log,
 ): void {
   const by =

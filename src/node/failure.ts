@@ -8,10 +8,10 @@ import { E2dError } from '../errors/e2d-error.ts';
 export function failureOf({ context }: NodeSnapshot, thrown: unknown): unknown {
   const { decision } = context;
   if (decision?.kind === 'refuse') {
-    const sentence = `${decision.reason} (rule ${decision.rule}).`;
+    const message = `${decision.reason} (rule ${decision.rule}).`;
     return decision.facts['lostAddress'] === undefined
-      ? new E2dError(sentence, { code: 'E2D_REFUSED' })
-      : new E2dError(sentence, { code: 'E2D_ADDRESS_LOST' });
+      ? new E2dError(message, { code: 'E2D_REFUSED' })
+      : new E2dError(message, { code: 'E2D_ADDRESS_LOST' });
   }
   return (
     thrown ?? new E2dError(context.fault?.message ?? 'The node failed.', { code: 'E2D_FAILED' })

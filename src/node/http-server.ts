@@ -5,7 +5,7 @@ import { systemClock } from '../clock/clock.ts';
 import { hostPort } from '../config/address.ts';
 import type { Endpoint } from '../config/node-config.ts';
 import { ConnectionLimiter } from '../control/fair-share.ts';
-import { exchangeOne } from '../control/line-exchange.ts';
+import { serveRequest } from '../control/line-exchange.ts';
 import {
   type RemoteControlFiles,
   readRemoteFiles,
@@ -13,11 +13,11 @@ import {
 } from '../control/remote-files.ts';
 import { commonTlsOptions as context } from '../control/remote-server.ts';
 import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
-import { answerBackups, type BackupParts } from './backup-service.ts';
-import { written } from './http-text.ts';
+import { type BackupParts, handleBackupRequest } from './backup-service.ts';
+import { httpResponse } from './http-text.ts';
 import { healthOf } from './reports/health.ts';
 import { metricsText, metricsWhileWaiting } from './reports/metrics-text.ts';
-import type { Standing } from './stands-now.ts';
+import type { EtcdCondition } from './stands-now.ts';
 
 export interface HttpServer {
   /** The listen address, as `host:port`. */
@@ -30,23 +30,23 @@ export interface HttpNode {
   /** Returns an error while the node cannot run yet. */
   readonly status: () => StatusReport | E2dError;
   /** Checks the condition with a fresh call to the local etcd. */
-  readonly standsNow: (standing: Standing) => Promise<boolean>;
+  readonly standsNow: (condition: EtcdCondition) => Promise<boolean>;
   /** Absent, or returns null, if the node has no backup store or cannot run yet. */
   readonly backups?: () => BackupParts | null;
 }
 
-interface Answer {
+interface RouteResponse {
   /** True for status 200, and false for 503. */
   readonly isYes: boolean;
   readonly text: string;
 }
 
-interface Question {
-  readonly answer: (report: StatusReport) => Answer;
+interface Route {
+  readonly answer: (report: StatusReport) => RouteResponse;
   /** What the local etcd must confirm before a load balancer gets a 200 (S24). */
-  readonly confirmed?: Standing;
+  readonly confirmed?: EtcdCondition;
   /** What etcd must confirm instead, until it has done so once. */
-  readonly atFirst?: Standing;
+  readonly atFirst?: EtcdCondition;
 }
 
 /**
@@ -54,7 +54,7 @@ interface Question {
  * because restarting e2d fixes neither a lost quorum nor a full disk. This is a Map because clients
  * choose the path, and a plain object would also match `constructor`.
  */
-const questions: ReadonlyMap<string, Question> = new Map<string, Question>([
+const routes: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['/metrics', { answer: (report) => ({ isYes: true, text: metricsText(report) }) }],
   ['/livez', { answer: () => ({ isYes: true, text: 'e2d is running\n' }) }],
   [
@@ -97,7 +97,7 @@ const questions: ReadonlyMap<string, Question> = new Map<string, Question>([
 ]);
 
 /** Answers while the node waits for its prerequisites, which a restart would not provide. */
-function answerEarly(path: string, wait: E2dError): Answer {
+function respondWhileWaiting(path: string, wait: E2dError): RouteResponse {
   if (path === '/metrics') return { isYes: true, text: metricsWhileWaiting() };
   return { isYes: path === '/livez', text: `${textWithRemedy(wait)}\n` };
 }
@@ -114,14 +114,14 @@ function isServingVoter({ etcd, members }: StatusReport): boolean {
 /** The server's TLS settings. Clients need no certificate. */
 export interface HttpTls {
   readonly files: RemoteControlFiles;
-  readonly onTrouble: (sentence: string) => void;
+  readonly onTrouble: (message: string) => void;
   /** The interval between checks for changed files. */
   readonly lookEveryMs?: number;
 }
 
 const limits = { requestBytes: 8 * 1024, idleMs: 5_000, wholeMs: 10_000 };
 /** Anyone may connect, so a client that does not read its response loses its slot to the next. */
-const shares = { connections: 64, each: 32 };
+const connectionLimits = { connections: 64, each: 32 };
 /** How long the metrics are cached. They are large, and no scraper needs them more often. */
 const metricsCacheMs = 1_000;
 
@@ -139,19 +139,19 @@ export async function serveHttp(
   tls: HttpTls | null = null,
 ): Promise<HttpServer> {
   const server = tls === null ? createServer() : await secureServer(tls);
-  const open = new ConnectionLimiter(shares);
-  const answer = answerer(node);
+  const open = new ConnectionLimiter(connectionLimits);
+  const answer = requestHandler(node);
   server.on('connection', (socket: Socket) => open.take(socket, socket.remoteAddress ?? ''));
   server.on(tls === null ? 'connection' : 'secureConnection', (socket: Socket) =>
-    exchangeOne(
+    serveRequest(
       socket,
-      async (line) => answerBackups(line, socket, node.backups?.() ?? null) ?? answer(line),
+      async (line) => handleBackupRequest(line, socket, node.backups?.() ?? null) ?? answer(line),
       limits,
     ),
   );
   server.on('tlsClientError', (_: Error, socket: Socket) => socket.destroy());
   await listen(server, { host, port });
-  const endRenewal =
+  const stopReloading =
     tls === null || !('setSecureContext' in server)
       ? () => undefined
       : await reloadRenewedCertificates(server, { ...tls, context });
@@ -160,7 +160,7 @@ export async function serveHttp(
     address: hostPort(host, typeof bound === 'object' && bound !== null ? bound.port : port),
     close: () =>
       new Promise((done) => {
-        endRenewal();
+        stopReloading();
         server.close(() => done());
         open.end();
       }),
@@ -168,43 +168,46 @@ export async function serveHttp(
 }
 
 /** Returns a function that answers a request line, such as `GET /livez HTTP/1.1`. */
-function answerer({ status, standsNow }: HttpNode): (line: string) => Promise<string> {
+function requestHandler({ status, standsNow }: HttpNode): (line: string) => Promise<string> {
   let metrics = { isYes: true, text: '', untilMs: 0 };
-  const answerTo = (path: string, { answer }: Question): Answer => {
+  const respondTo = (path: string, { answer }: Route): RouteResponse => {
     const found = status();
-    return found instanceof E2dError ? answerEarly(path, found) : answer(found);
+    return found instanceof E2dError ? respondWhileWaiting(path, found) : answer(found);
   };
   /** The pid of the etcd that has passed the `atFirst` check. */
   let admittedPid: number | null = null;
-  const isConfirmed = async ({ confirmed, atFirst }: Question): Promise<boolean> => {
+  const isConfirmed = async ({ confirmed, atFirst }: Route): Promise<boolean> => {
     const found = status();
     const pid = found instanceof E2dError ? null : found.etcd.pid;
     const isNew = atFirst !== undefined && pid !== admittedPid;
-    const standing = isNew ? atFirst : confirmed;
-    const isYes = standing === undefined || (await standsNow(standing));
+    const condition = isNew ? atFirst : confirmed;
+    const isYes = condition === undefined || (await standsNow(condition));
     if (isNew && isYes) admittedPid = pid;
     return isYes;
   };
   return async (line) => {
     const [, method = '', path = ''] = /^(\S+) ([^\s?]+)/.exec(line) ?? [];
-    const question = questions.get(path);
-    if (question === undefined || !['GET', 'HEAD'].includes(method)) {
-      const known = `GET one of ${[...questions.keys()].join(', ')}\n`;
-      return written(question === undefined ? 404 : 405, known);
+    const route = routes.get(path);
+    if (route === undefined || !['GET', 'HEAD'].includes(method)) {
+      const known = `GET one of ${[...routes.keys()].join(', ')}\n`;
+      return httpResponse(route === undefined ? 404 : 405, known);
     }
     const isHead = method === 'HEAD';
     if (path !== '/metrics') {
-      const { isYes, text } = answerTo(path, question);
-      if (!isYes || (await isConfirmed(question))) {
-        return written(isYes ? 200 : 503, text, { isHead });
+      const { isYes, text } = respondTo(path, route);
+      if (!isYes || (await isConfirmed(route))) {
+        return httpResponse(isYes ? 200 : 503, text, { isHead });
       }
-      return written(503, 'etcd did not pass the live check\n', { isHead });
+      return httpResponse(503, 'etcd did not pass the live check\n', { isHead });
     }
     const nowMs = systemClock.nowMs();
     if (nowMs >= metrics.untilMs) {
-      metrics = { ...answerTo(path, question), untilMs: nowMs + metricsCacheMs };
+      metrics = { ...respondTo(path, route), untilMs: nowMs + metricsCacheMs };
     }
-    return written(200, metrics.text, { isHead, type: 'text/plain; version=0.0.4; charset=utf-8' });
+    return httpResponse(200, metrics.text, {
+      isHead,
+      type: 'text/plain; version=0.0.4; charset=utf-8',
+    });
   };
 }
 
@@ -218,8 +221,8 @@ async function secureServer({ files }: HttpTls): Promise<SecureServer> {
 function listen(server: Server, { host, port }: Endpoint): Promise<void> {
   return new Promise((done, fail) => {
     server.once('error', (cause) => {
-      const sentence = `Cannot listen on ${hostPort(host, port)} (${textOf(cause)}).`;
-      fail(new E2dError(sentence, { code: 'E2D_HTTP_ADDR', cause }));
+      const message = `Cannot listen on ${hostPort(host, port)} (${textOf(cause)}).`;
+      fail(new E2dError(message, { code: 'E2D_HTTP_ADDR', cause }));
     });
     server.listen(port, host, () => {
       // A failed accept, such as from the open file limit, is left for that client to report.

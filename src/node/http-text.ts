@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 
-interface Written {
+interface ResponseOptions {
   readonly type?: string;
   /** The length of a body that is sent separately from `text`. */
   readonly sizeBytes?: number;
@@ -8,14 +8,14 @@ interface Written {
 }
 
 /** Formats an HTTP response. */
-export function written(
+export function httpResponse(
   status: number,
   text: string,
   {
     isHead = false,
     type = 'text/plain; charset=utf-8',
     sizeBytes = Buffer.byteLength(text),
-  }: Written = {},
+  }: ResponseOptions = {},
 ): string {
   const head = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,

@@ -7,49 +7,49 @@ interface Server {
   close(): Promise<void>;
 }
 
-const tryEveryMs = 5_000;
+const retryIntervalMs = 5_000;
 
 /** Temporary errors: the address is in use or not yet assigned, or the disk is not writable. */
-const passing = ['E2D_CONTROL_ADDR', 'E2D_HTTP_ADDR', 'E2D_DISK'];
+const transientCodes = ['E2D_CONTROL_ADDR', 'E2D_HTTP_ADDR', 'E2D_DISK'];
 
 /**
  * Opens a server, and keeps retrying in the background after a temporary error, so that etcd does
  * not have to wait. Rejects on a permanent error.
  */
-export async function keepOpen(
+export async function openWithRetry(
   open: () => Promise<Server | null>,
   { clock, log }: { readonly clock: Pick<Clock, 'setTimeout' | 'clearTimeout'>; readonly log: Log },
 ): Promise<Server> {
   let server: Server | null = null;
-  let isOver = false;
-  let told = '';
+  let isClosed = false;
+  let lastMessage = '';
   const attempt = async (): Promise<boolean> => {
     try {
       server = await open();
-      if (isOver) await server?.close();
+      if (isClosed) await server?.close();
       return true;
     } catch (problem) {
-      if (!(problem instanceof E2dError) || !passing.includes(problem.code)) throw problem;
-      const sentence = textOf(problem);
-      if (sentence !== told) log.warn(`${sentence} e2d keeps retrying. etcd is not affected.`);
-      told = sentence;
+      if (!(problem instanceof E2dError) || !transientCodes.includes(problem.code)) throw problem;
+      const message = textOf(problem);
+      if (message !== lastMessage) log.warn(`${message} e2d keeps retrying. etcd is not affected.`);
+      lastMessage = message;
       return false;
     }
   };
   if (await attempt()) return { close: async () => server?.close() };
-  const look = async () => {
+  const retry = async () => {
     // The first attempt had no permanent error, but something may have broken since.
     const isOpen = await attempt().catch((problem: unknown) => {
       log.warn(textOf(problem));
       return false;
     });
     if (isOpen) stop();
-    return tryEveryMs;
+    return retryIntervalMs;
   };
-  const { stop } = startPolling(look, { clock, firstAfterMs: tryEveryMs });
+  const { stop } = startPolling(retry, { clock, firstAfterMs: retryIntervalMs });
   return {
     close: async () => {
-      isOver = true;
+      isClosed = true;
       stop();
       await server?.close();
     },

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { codes } from '../errors/codes.ts';
-import { explainDiskTrouble } from '../errors/disk-trouble.ts';
+import { explainDiskError } from '../errors/disk-trouble.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
@@ -19,7 +19,7 @@ function pathIn(stateDir: string): string {
 
 /** Records why e2d exits. `thrown` is null for a requested stop. */
 export async function writeLastExit(stateDir: string, thrown: unknown, at: Date): Promise<void> {
-  const error = explainDiskTrouble(thrown, stateDir);
+  const error = explainDiskError(thrown, stateDir);
   const remedy = error instanceof E2dError ? (error.remedy ?? codes[error.code]?.remedy) : null;
   const problem = error === null ? null : { sentence: textOf(error), remedy: remedy ?? null };
   await writeFileAtomically(pathIn(stateDir), `${JSON.stringify({ at, problem })}\n`);
@@ -34,12 +34,12 @@ export async function clearLastExit(stateDir: string): Promise<void> {
 export async function readLastEnd(stateDir: string): Promise<LastExitRecord | null> {
   try {
     const { at, problem } = JSON.parse(await readSmallFile(pathIn(stateDir)));
-    const ended = new Date(String(at));
-    if (Number.isNaN(ended.getTime())) return null;
-    if (problem === null) return { at: ended, problem };
+    const exitedAt = new Date(String(at));
+    if (Number.isNaN(exitedAt.getTime())) return null;
+    if (problem === null) return { at: exitedAt, problem };
     const { sentence, remedy } = problem;
     return typeof sentence === 'string'
-      ? { at: ended, problem: { sentence, remedy: typeof remedy === 'string' ? remedy : null } }
+      ? { at: exitedAt, problem: { sentence, remedy: typeof remedy === 'string' ? remedy : null } }
       : null;
   } catch {
     return null;

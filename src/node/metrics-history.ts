@@ -10,7 +10,7 @@ export const slowAboveMs = { walFsync: 256, backendCommit: 512 } as const;
  * A few slow syncs are a hiccup. A percentile would not work here: a slow disk completes so few
  * syncs that the fast ones from a minute earlier hide them.
  */
-const slowSyncsOfSlowDisk = 5;
+const slowDiskThreshold = 5;
 
 interface Sample extends EtcdMetrics {
   readonly atMs: number;
@@ -40,7 +40,7 @@ export class MetricsHistory {
     const [walFsync, backendCommit] = [syncs('walFsync'), syncs('backendCommit')];
     return {
       memberId: last.memberId,
-      slowDisk: walFsync.slow + backendCommit.slow >= slowSyncsOfSlowDisk,
+      slowDisk: walFsync.slow + backendCommit.slow >= slowDiskThreshold,
       periodMs: last.atMs - start.atMs,
       walFsync,
       backendCommit,
@@ -50,9 +50,13 @@ export class MetricsHistory {
 }
 
 function hasRestarted(before: EtcdMetrics, after: EtcdMetrics): boolean {
-  const fell = (kind: keyof typeof slowAboveMs) =>
+  const decreased = (kind: keyof typeof slowAboveMs) =>
     after[kind].count < before[kind].count || after[kind].sumMs < before[kind].sumMs;
-  return after.leaderChanges < before.leaderChanges || fell('walFsync') || fell('backendCommit');
+  return (
+    after.leaderChanges < before.leaderChanges ||
+    decreased('walFsync') ||
+    decreased('backendCommit')
+  );
 }
 
 function syncsBetween(before: Histogram, after: Histogram, limitMs: number): SyncReport {

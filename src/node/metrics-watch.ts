@@ -7,7 +7,7 @@ import type { Clock } from '../clock/clock.ts';
 import { startPolling } from '../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { Log } from '../log/create-log.ts';
-import type { News } from '../runtime/news.ts';
+import type { LogEvent } from '../runtime/news.ts';
 import { MetricsHistory } from './metrics-history.ts';
 import { electionWarning, slowDiskWarning } from './reports/causes.ts';
 
@@ -53,7 +53,7 @@ export class MetricsWatch {
   note(context: NodeContext): void {
     const before = this.#context;
     this.#context = context;
-    if (before === null || isTroubled(before, context)) this.#dueAtMs = 0;
+    if (before === null || needsEarlyPoll(before, context)) this.#dueAtMs = 0;
   }
 
   /** Returns a report for each member that answered the latest poll (S24). */
@@ -89,7 +89,7 @@ export class MetricsWatch {
   #logChanges({ identity }: NodeContext): void {
     const own = this.#reports.find(({ memberId }) => memberId === identity.memberId);
     if (own === undefined) return;
-    const warnings: readonly (readonly [News['news'], string | null])[] = [
+    const warnings: readonly (readonly [LogEvent['news'], string | null])[] = [
       ['disk.slow', slowDiskWarning(own)],
       ['leader.unstable', electionWarning(own)],
     ];
@@ -103,7 +103,7 @@ export class MetricsWatch {
   }
 }
 
-function isTroubled(before: NodeContext, now: NodeContext): boolean {
+function needsEarlyPoll(before: NodeContext, now: NodeContext): boolean {
   if (now.probe === null) return false;
   const hasNewTerm = ownStatus(before)?.raftTerm !== ownStatus(now)?.raftTerm;
   const unreachable = ({ silentSinceMs }: NodeContext) => Object.keys(silentSinceMs).join();

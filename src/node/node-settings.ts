@@ -13,7 +13,7 @@ export const stopGraceMs = 10_000;
 /** Returns the chart's input: the operator's settings, and values that are chosen at each start. */
 export function settingsOf(
   config: NodeConfig,
-  drawn: Pick<NodeSettings, 'nonce' | 'jitter' | 'machine' | 'zone'>,
+  perStart: Pick<NodeSettings, 'nonce' | 'jitter' | 'machine' | 'zone'>,
 ): NodeSettings {
   return {
     peerUrl: config.urls.peerAdvertise,
@@ -52,7 +52,7 @@ export function settingsOf(
       ...(config.snapshots.controlStore ? { controlStore: true } : {}),
     },
     ...(config.kubernetesService && { kubernetesService: config.kubernetesService }),
-    ...drawn,
+    ...perStart,
     ...(config.zone === null ? {} : { zone: config.zone }),
     e2dVersion: e2dVersion(),
   };

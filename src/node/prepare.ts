@@ -1,21 +1,21 @@
 import type { OwnData } from '../../machines/disk-facts.ts';
 import type { Identity } from '../../machines/facts.ts';
 import {
-  backInLineage,
-  hasDeparted,
+  hasLeftLineage,
+  identityAfterUndo,
   withoutNeedlessRestore,
   withoutStaleRollback,
 } from '../../machines/lifecycle/going-back.ts';
 import {
   identityAtStart,
-  newcomer,
+  newIdentity,
   withIdsOfData,
 } from '../../machines/lifecycle/identity-at-start.ts';
-import { seatsOf } from '../../machines/membership/size.ts';
+import { desiredSizeOf } from '../../machines/membership/size.ts';
 import { beforeLaunch } from '../../machines/node/identities.ts';
 import type { Prepared } from '../../machines/node/prepared.ts';
 import { deadline } from '../clock/deadline.ts';
-import { explainDiskTrouble } from '../errors/disk-trouble.ts';
+import { explainDiskError } from '../errors/disk-trouble.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { currentGossipState } from '../peers/unheard.ts';
 import type { FoundEtcd, Host } from '../runtime/host.ts';
@@ -29,7 +29,7 @@ export async function prepareNode(
   signal: AbortSignal,
 ): Promise<Prepared> {
   // Installing etcd may take minutes, and the chart does nothing else in that time.
-  const following = resources.gossipKeys?.follow();
+  const keySubscription = resources.gossipKeys?.follow();
   try {
     return await readMachine(resources, signal);
   } catch (problem) {
@@ -38,9 +38,9 @@ export async function prepareNode(
     resources.etcd = null;
     etcd?.release();
     await gossip?.stop();
-    throw explainDiskTrouble(problem);
+    throw explainDiskError(problem);
   } finally {
-    following?.unsubscribe();
+    keySubscription?.unsubscribe();
   }
 }
 
@@ -48,29 +48,29 @@ export async function prepareNode(
 async function readMachine(resources: NodeResources, signal: AbortSignal): Promise<Prepared> {
   const { host } = resources;
   await host.ensureFolders();
-  const [remembered, survey] = await Promise.all([host.readIdentity(), host.surveyData()]);
-  refuseHiddenRestore(remembered, survey.data);
-  const known = remembered && withIdsOfData(remembered, survey.data);
+  const [saved, survey] = await Promise.all([host.readIdentity(), host.surveyData()]);
+  refuseUnreadableRestore(saved, survey.data);
+  const known = saved && withIdsOfData(saved, survey.data);
   let identity = identify(resources, known, survey.data);
   resources.etcd = await host.adoptEtcd(identity.name);
   const adoptedPid = resources.etcd?.pid ?? null;
   resources.hasYetToCompare = resources.etcd?.isUncompared === true;
   // Gossip can start while etcd is being located. Nothing is announced until everything is known.
-  const meeting = meetPeers(resources, identity);
-  const [found] = await Promise.allSettled([findEtcdBinary(host, adoptedPid, signal), meeting]);
-  await meeting;
+  const gossipStart = meetPeers(resources, identity);
+  const [found] = await Promise.allSettled([findEtcdBinary(host, adoptedPid, signal), gossipStart]);
+  await gossipStart;
   if (found.status === 'rejected') throw found.reason;
   signal.throwIfAborted();
   // The next launch moves the leftovers of the abandoned start aside.
   if (survey.abandonedStart && adoptedPid === null) identity = beforeLaunch(identity);
   if (survey.data.kind !== 'unknown') {
-    identity = withoutStaleRollback(await tidy(host, identity), survey.data);
+    identity = withoutStaleRollback(await cleanUpDataDir(host, identity), survey.data);
     identity = withoutNeedlessRestore(identity, survey.data);
     identity = await finishUndoingRestore(host, identity);
   }
   const isMoved = identity.movedFrom !== undefined && adoptedPid === null && !identity.mayBeCopy;
   if (isMoved && !(await host.hasLastEtcdEnded())) identity = { ...identity, mayBeCopy: true };
-  if (identity !== remembered) await host.writeIdentity(identity);
+  if (identity !== saved) await host.writeIdentity(identity);
   // Check the data last: installing etcd may take minutes, and a disk may be mounted meanwhile.
   const { data, occupied } = await host.surveyData();
   const { outdatedFlags, startedWith, fallback } = resources.etcd ?? {};
@@ -110,16 +110,16 @@ async function findEtcdBinary(
   signal: AbortSignal,
 ): Promise<FoundEtcd> {
   if (adoptedPid === null) return host.findEtcd(signal);
-  const patience = deadline(binarySearchTimeoutMs, signal);
-  return host.findEtcd(patience).catch(() => ({ version: 'unknown', last: null }));
+  const searchSignal = deadline(binarySearchTimeoutMs, signal);
+  return host.findEtcd(searchSignal).catch(() => ({ version: 'unknown', last: null }));
 }
 
 /**
  * S4: an interrupted restore continues from what is on disk. While the disk is unreadable, it is
  * unknown whether the old or the restored data is in place.
  */
-function refuseHiddenRestore(remembered: Identity | null, data: OwnData): void {
-  if (data.kind !== 'unknown' || remembered?.plan?.plan.snapshot === undefined) return;
+function refuseUnreadableRestore(saved: Identity | null, data: OwnData): void {
+  if (data.kind !== 'unknown' || saved?.plan?.plan.snapshot === undefined) return;
   const { problem, remedy = 'e2d retries automatically.' } = data;
   const sentence = `Cannot read the data directory to resume an interrupted restore: ${problem}.`;
   throw new E2dError(sentence, { code: 'E2D_DISK', remedy });
@@ -128,7 +128,7 @@ function refuseHiddenRestore(remembered: Identity | null, data: OwnData): void {
 /**
  * Removes what earlier restores and moves left in the data dir, except for a restore in progress.
  */
-async function tidy(host: Host, identity: Identity): Promise<Identity> {
+async function cleanUpDataDir(host: Host, identity: Identity): Promise<Identity> {
   const restoring = identity.plan?.plan.snapshot === undefined ? null : identity.plan.plan;
   const isStaged = restoring !== null && (await host.hasStaged(restoring));
   await host.discardStaged(restoring);
@@ -141,14 +141,14 @@ async function tidy(host: Host, identity: Identity): Promise<Identity> {
  * identity was written. The data there would otherwise be mistaken for the restored data.
  */
 async function finishUndoingRestore(host: Host, identity: Identity): Promise<Identity> {
-  if (!hasDeparted(identity)) return identity;
+  if (!hasLeftLineage(identity)) return identity;
   const owner = await host.resumeTakingBack();
-  return owner === null ? identity : backInLineage(identity, owner);
+  return owner === null ? identity : identityAfterUndo(identity, owner);
 }
 
 /** A single-node cluster has no peers and needs no gossip. */
 async function meetPeers(resources: NodeResources, identity: Identity): Promise<void> {
-  if (resources.config.requiredSize === 1 && seatsOf(identity) === 1) return;
+  if (resources.config.requiredSize === 1 && desiredSizeOf(identity) === 1) return;
   const { host, unheard } = resources;
   for (const [url, etcd] of await host.unheard.read()) unheard.set(url, etcd);
   resources.gossip = await resources.meetPeers(identity);
@@ -159,17 +159,17 @@ async function meetPeers(resources: NodeResources, identity: Identity): Promise<
  */
 function identify(
   { config, host }: NodeResources,
-  remembered: Identity | null,
+  saved: Identity | null,
   data: OwnData,
 ): Identity {
   const { name, urls, requiredSize, dataDir } = config;
   const started = { name, peerUrl: urls.peerAdvertise, requiredSize, dataDir };
-  const found = identityAtStart(started, remembered, data);
+  const found = identityAtStart(started, saved, data);
   switch (found.kind) {
     case 'known':
       return found.identity;
     case 'new':
-      return newcomer(started, found.nodeId ?? host.newNodeId(), found.keeps);
+      return newIdentity(started, found.nodeId ?? host.newNodeId(), found.keeps);
     case 'refused': {
       const { sentence, code, remedy } = found;
       throw new E2dError(sentence, { code, remedy });

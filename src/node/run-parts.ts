@@ -4,7 +4,7 @@ import type { NodeSettings } from '../../machines/node/settings.ts';
 import { systemClock } from '../clock/clock.ts';
 import { e2dCommit } from '../config/e2d-version.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import { recordingsOf } from '../config/paths.ts';
+import { eventLogDirOf } from '../config/paths.ts';
 import { redactedConfig } from '../config/redact.ts';
 import { type Journal, openJournal } from '../journal/journal.ts';
 import type { Log } from '../log/create-log.ts';
@@ -19,13 +19,13 @@ export async function openGossipKeys(config: NodeConfig, log: Log): Promise<Goss
 }
 
 /** Calls `act` as soon as `signal` is aborted, unless `until` is aborted first. */
-export function whenAborted(signal: AbortSignal, act: () => void, until?: AbortSignal): void {
-  if (signal.aborted) act();
-  else signal.addEventListener('abort', act, { once: true, ...(until && { signal: until }) });
+export function whenAborted(signal: AbortSignal, action: () => void, until?: AbortSignal): void {
+  if (signal.aborted) action();
+  else signal.addEventListener('abort', action, { once: true, ...(until && { signal: until }) });
 }
 
 /** Returns the random values that are chosen at each start. */
-export function drawn() {
+export function randomStartValues() {
   return {
     nonce: randomBytes(8).toString('hex'),
     jitter: randomBytes(4).readUInt32BE() / 2 ** 32,
@@ -36,9 +36,9 @@ export function drawn() {
 const observerLogBytes = 256 * 1024 * 1024;
 
 /** Opens the event log. Every step is recorded before any of its effects starts. */
-export function recordingOf(config: NodeConfig, settings: NodeSettings, log: Log): Journal {
+export function openEventLog(config: NodeConfig, settings: NodeSettings, log: Log): Journal {
   return openJournal({
-    folder: recordingsOf(config.stateDir),
+    folder: eventLogDirOf(config.stateDir),
     settings,
     config: redactedConfig(config),
     node: config.name,
@@ -46,12 +46,12 @@ export function recordingOf(config: NodeConfig, settings: NodeSettings, log: Log
     commit: e2dCommit,
     clock: systemClock,
     ...(config.observes ? { limits: { maxBytes: observerLogBytes } } : {}),
-    onTrouble: (sentence) => log.error(sentence),
-    onRecovered: (sentence) => log.info(sentence),
+    onTrouble: (message) => log.error(message),
+    onRecovered: (message) => log.info(message),
   });
 }
 
-export function recordingWarnings(journal: Journal): readonly string[] {
+export function eventLogWarnings(journal: Journal): readonly string[] {
   const { problem } = journal.report();
   return problem === null ? [] : [`the event log is not being written: ${problem}`];
 }

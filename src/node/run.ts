@@ -11,7 +11,7 @@ import { storeReportOf } from '../config/store-report.ts';
 import type { ControlMethods, ControlParameters } from '../control/requests.ts';
 import { type DatabaseUsageWatch, watchDatabaseUsage } from '../defrag/database-room.ts';
 import type { OwnMachine } from '../discovery/own-machine.ts';
-import { markPlaceOf } from '../disk/machine-mark.ts';
+import { markerLocationOf } from '../disk/machine-mark.ts';
 import { type MissingDisk, waitForDisk } from '../disk/missing-disk.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
@@ -23,15 +23,15 @@ import { compareMembers } from '../member/compare-members.ts';
 import type { GossipKeysReport } from '../peers/gossip-keys.ts';
 import type { PeerGossip } from '../peers/peer-gossip.ts';
 import type { RealPeersOptions } from '../peers/real-peers.ts';
-import { prepareWhileGossiping, type Waiting } from '../peers/wait-in-gossip.ts';
+import { prepareWhileGossiping, type WaitOptions } from '../peers/wait-in-gossip.ts';
 import { preflightMethod } from '../rolling-restart/preflight/preflight-method.ts';
-import { membersKnownTo } from '../runtime/cadence.ts';
+import { knownClientUrls } from '../runtime/cadence.ts';
 import type { Driver, DriverEntry } from '../runtime/driver.ts';
-import { Owned } from '../runtime/owned.ts';
+import { ResourceStack } from '../runtime/owned.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { toFault } from '../runtime/to-fault.ts';
-import { admitStep } from '../tls-migration/admit-step.ts';
-import { actingActors } from './actors.ts';
+import { checkMigrationStep } from '../tls-migration/admit-step.ts';
+import { activeNodeActors } from './actors.ts';
 import type { BackupParts } from './backup-service.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
 import { type Connections, openConnections } from './connections.ts';
@@ -45,7 +45,13 @@ import { createRealHost, type RealHost, type RealHostParts } from './real-host.t
 import { Inspection } from './reports/inspect.ts';
 import { logSteps } from './reports/log-lines.ts';
 import { statusReport } from './reports/status.ts';
-import { drawn, openGossipKeys, recordingOf, recordingWarnings, whenAborted } from './run-parts.ts';
+import {
+  eventLogWarnings,
+  openEventLog,
+  openGossipKeys,
+  randomStartValues,
+  whenAborted,
+} from './run-parts.ts';
 import { standsNow } from './stands-now.ts';
 
 /** The signals that stop the process: first cleanly, then immediately. */
@@ -54,7 +60,7 @@ export interface StopSignals {
   readonly hurry: AbortSignal;
 }
 
-export interface RunParts extends Pick<Waiting, 'reload'> {
+export interface RunParts extends Pick<WaitOptions, 'reload'> {
   readonly stop: StopSignals;
   /** It may already have served requests while the node waited for its configuration. */
   readonly control: NodeControl;
@@ -70,11 +76,11 @@ export async function runNode(
   { stop, reload, control }: RunParts,
 ): Promise<number> {
   const { orderly: signal } = stop;
-  whenAborted(signal, () => log.info(`Shutting down: ${farewells[first.onExit]}`));
+  whenAborted(signal, () => log.info(`Shutting down: ${shutdownMessages[first.onExit]}`));
   const getReady = async (config: NodeConfig) => {
     const onMissing = ({ problem, remedy }: MissingDisk) =>
       control.waitFor({ sentence: `a disk is missing: ${problem}.`, remedy }, config);
-    const place = markPlaceOf(config);
+    const place = markerLocationOf(config);
     if (!(await waitForDisk(config.stateDir, place, { log, signal, onMissing }))) return null;
     await prepare(config, { log, control });
     return config;
@@ -89,12 +95,14 @@ export async function runNode(
       await stopLeftoverEtcd(first);
       return 0;
     }
-    const owned = new Owned();
-    const exit = await live(config, { log, stop, owned, control }).finally(() => owned.release());
-    await control.leaveWord(null);
+    const owned = new ResourceStack();
+    const exit = await runChart(config, { log, stop, owned, control }).finally(() =>
+      owned.release(),
+    );
+    await control.recordExit(null);
     return exit;
   } catch (thrown) {
-    await control.leaveWord(thrown);
+    await control.recordExit(thrown);
     throw thrown;
   } finally {
     await control.close();
@@ -104,11 +112,11 @@ export async function runNode(
 /** Locks the state dir, and checks the node's prerequisites. */
 async function prepare(
   config: NodeConfig,
-  { log, control }: Pick<LifeParts, 'log' | 'control'>,
+  { log, control }: Pick<RunContext, 'log' | 'control'>,
 ): Promise<void> {
   // Check the outer directory first. Fixing only the inner one would lead to another error.
   await ensureDataDir(config.dataDir);
-  await control.takeStateDir(config.stateDir);
+  await control.lockStateDir(config.stateDir);
   // Clean up first, because the later steps may need the disk space.
   await clearRestoreTestDir(config.stateDir).catch((problem: unknown) =>
     log.warn({ rule: 'S19' }, `Cannot remove the files of a restore test: ${textOf(problem)}`),
@@ -117,21 +125,24 @@ async function prepare(
     log.warn({ rule: 'S27' }, `Cannot remove the files of a preflight: ${textOf(problem)}`),
   );
   await checkTls(config, { log, now: systemClock.wallTime() });
-  await admitStep(config);
+  await checkMigrationStep(config);
 }
 
-interface LifeParts {
+interface RunContext {
   readonly log: Log;
   readonly stop: StopSignals;
-  readonly owned: Owned;
+  readonly owned: ResourceStack;
   readonly control: NodeControl;
 }
 
-async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts): Promise<number> {
+async function runChart(
+  config: NodeConfig,
+  { log, stop, owned, control }: RunContext,
+): Promise<number> {
   let lastThrown: unknown = null;
-  const machine = owned.add(await identifyCloudMachine(config, { log, stop, control }), endWatch);
-  const settings = settingsOf(config, { ...drawn(), ...machine?.place });
-  const journal = owned.add(recordingOf(config, settings, log), (one) => one.close());
+  const machine = owned.add(await identifyCloudMachine(config, { log, stop, control }), stopWatch);
+  const settings = settingsOf(config, { ...randomStartValues(), ...machine?.place });
+  const journal = owned.add(openEventLog(config, settings, log), (one) => one.close());
   const inspection = new Inspection(systemClock);
   const logStep = logSteps(log, ({ snapshot }) => host.snapshots?.health.noteStep(snapshot) ?? []);
   const record = (entry: DriverEntry) => {
@@ -146,19 +157,19 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
     (one) => one.stop(),
   );
   const host = openHost(config, { clock: systemClock, log, ...reach }, owned);
-  const metrics = owned.add(new MetricsWatch({ ...reach, clock: systemClock, log }), endWatch);
+  const metrics = owned.add(new MetricsWatch({ ...reach, clock: systemClock, log }), stopWatch);
   const gossipKeys = await openGossipKeys(config, log);
   const node: ComposedNode = composeNode({
     config,
     settings,
     clock: systemClock,
     scheduler: asyncScheduler,
-    actors: actingActors,
+    actors: activeNodeActors,
     host,
     gossipKeys,
     endpoints: reach.endpoints,
     meetPeers: (identity) => meetPeers(config, identity, { keyring: gossipKeys?.keyring, log }),
-    ...cloudWork(log, machine),
+    ...cloudOperations(log, machine),
     toFault: (thrown) => {
       lastThrown = thrown;
       return toFault(thrown);
@@ -168,7 +179,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
   const { driver, resources } = owned.add(node, (one) => one.release());
   const room = owned.add(
     watchDatabaseUsage(resources.own, { clock: systemClock, log, driver }),
-    endWatch,
+    stopWatch,
   );
   const sources = { node, host, reach, journal, inspection, metrics, room };
   const status = () => statusOf(config, sources, [gossipKeys, machine]);
@@ -187,7 +198,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
       }),
   };
   owned.add(control, (one) => one.hangUp());
-  await control.serve(config, methods, overHttp({ config, driver, host, resources, log }));
+  await control.serve(config, methods, httpCallbacks({ config, driver, host, resources, log }));
   return runToEnd(driver, stop, () => lastThrown);
 }
 
@@ -195,7 +206,7 @@ interface StatusSources {
   readonly node: ComposedNode;
   readonly host: RealHost;
   readonly reach: Connections;
-  readonly journal: ReturnType<typeof recordingOf>;
+  readonly journal: ReturnType<typeof openEventLog>;
   readonly inspection: Inspection;
   readonly metrics: MetricsWatch;
   readonly room: DatabaseUsageWatch;
@@ -215,7 +226,7 @@ function statusOf(
     processId: process.pid,
     clock: systemClock,
     ...inspection.since.ages(),
-    warnings: [...parts.flatMap(warned), ...recordingWarnings(journal), ...config.warnings],
+    warnings: [...parts.flatMap(warningsOf), ...eventLogWarnings(journal), ...config.warnings],
     certificates: watch?.report() ?? [],
     distrusted: distrust?.peers() ?? [],
     installing: host.installing(),
@@ -238,44 +249,44 @@ async function runToEnd(driver: Driver, stop: StopSignals, lastThrown: () => unk
   return 0;
 }
 
-function endWatch(watch: { readonly stop: () => void }): void {
+function stopWatch(watch: { readonly stop: () => void }): void {
   watch.stop();
 }
 
-const farewells = {
+const shutdownMessages = {
   'stop-etcd': 'stopping etcd. If it is the leader, it transfers leadership first.',
   leave: 'this member leaves the cluster, and etcd stops.',
   'keep-etcd': 'leaving etcd running, for the next e2d to adopt.',
 };
 
-function openHost(config: NodeConfig, parts: RealHostParts, owned: Owned): RealHost {
+function openHost(config: NodeConfig, parts: RealHostParts, owned: ResourceStack): RealHost {
   const host = createRealHost(config, parts);
   owned.add(host.snapshots, (one) => one.close());
-  owned.add(host.disk.start(parts.clock, parts.log), endWatch);
+  owned.add(host.disk.start(parts.clock, parts.log), stopWatch);
   return host;
 }
 
 /** Returns the cluster's current revision, raft term and raft index, after a linearizable read. */
-async function logPositionNow(own: EtcdEndpoint): Promise<LogPosition> {
+async function readLogPosition(own: EtcdEndpoint): Promise<LogPosition> {
   await own.get(clusterRecordKey);
   const { revision, raftTerm, raftAppliedIndex: raftIndex } = await own.status();
   return { revision, raftTerm, raftIndex };
 }
 
 /** Returns the current warnings of a component, or none if the node does not have it. */
-function warned(part: WarningSource): readonly string[] {
+function warningsOf(part: WarningSource): readonly string[] {
   return part?.warnings() ?? [];
 }
 
 function clusterMethods({ endpoints, own }: NodeResources, driver: Driver): ControlMethods {
   return {
-    standing: () => logPositionNow(own),
+    standing: () => readLogPosition(own),
     members: ({ isBrief = false }) =>
-      compareMembers(endpoints, membersKnownTo(driver.snapshot), { isBrief }),
+      compareMembers(endpoints, knownClientUrls(driver.snapshot), { isBrief }),
   };
 }
 
-interface Asked {
+interface HttpParts {
   readonly config: NodeConfig;
   readonly driver: Driver;
   readonly host: RealHost;
@@ -283,17 +294,17 @@ interface Asked {
   readonly log: Log;
 }
 
-function overHttp(asked: Asked): Pick<HttpNode, 'standsNow' | 'backups'> {
+function httpCallbacks(asked: HttpParts): Pick<HttpNode, 'standsNow' | 'backups'> {
   const { own } = asked.resources;
   return { standsNow: (standing) => standsNow(own, standing), backups: () => backupsOf(asked) };
 }
 
 /** Returns null if there is no backup store, or if operator certificates use a different CA. */
-function backupsOf({ config, driver, host, resources, log }: Asked): BackupParts | null {
+function backupsOf({ config, driver, host, resources, log }: HttpParts): BackupParts | null {
   const { remoteControl, tls } = config;
   const { snapshots } = host;
-  const isOthers = remoteControl !== null && remoteControl.caCertFile !== tls?.caCertFile;
-  if (snapshots === null || isOthers) return null;
+  const usesOtherCa = remoteControl !== null && remoteControl.caCertFile !== tls?.caCertFile;
+  if (snapshots === null || usesOtherCa) return null;
   return {
     open: () => snapshots.open(),
     take: (signal) => {
@@ -314,7 +325,7 @@ function restoreMethods(
     restoreDisk: async () =>
       (await import('../backup/restore/restore-disk.ts')).readRestoreDisk(dataDir),
     store: (_, caller) => snapshots && storeReportOf(snapshots, process.env, caller.kind),
-    obstacle: ({ order }) => ({ sentence: obstacleTo(driver, order) }),
+    obstacle: ({ order }) => ({ sentence: restoreBlocker(driver, order) }),
     restore: ({ order, leftBehind }) => {
       const accepted = acceptRestoreRequest(driver, order);
       receipts.expect(leftBehind ?? null);
@@ -328,7 +339,7 @@ function restoreMethods(
  * Returns why a restore request would be refused now, or null. The CLI checks this before it asks
  * the operator for confirmation.
  */
-function obstacleTo(driver: Driver, order: OperatorRestoreRequest | undefined): string | null {
+function restoreBlocker(driver: Driver, order: OperatorRestoreRequest | undefined): string | null {
   return order === undefined
     ? 'the restore request is missing'
     : refuseRestoreRequest(driver.snapshot.context, order);
@@ -339,7 +350,7 @@ function acceptRestoreRequest(
   driver: Driver,
   order: OperatorRestoreRequest | undefined,
 ): { readonly accepted: true } {
-  const obstacle = obstacleTo(driver, order);
+  const obstacle = restoreBlocker(driver, order);
   if (order === undefined || obstacle !== null) {
     throw new E2dError(`${obstacle}`, { code: 'E2D_RESTORE_REFUSED', remedy: refusedRemedy });
   }
@@ -359,13 +370,13 @@ async function meetPeers(
   return meetRealPeers(config, identity, options);
 }
 
-type CloudWork = Pick<
+type CloudOperations = Pick<
   NodeResources,
   'publishEndpoints' | 'awaitMachinesGone' | 'isTerminated' | 'ownPlace'
 >;
 
 /** Loaded lazily, because few nodes use Kubernetes or query their cloud about machines. */
-function cloudWork(log: Log, machine: OwnMachine | null): CloudWork {
+function cloudOperations(log: Log, machine: OwnMachine | null): CloudOperations {
   return {
     ownPlace: () => machine?.place,
     publishEndpoints: async (request, signal) => {
@@ -388,7 +399,7 @@ function cloudWork(log: Log, machine: OwnMachine | null): CloudWork {
  */
 async function identifyCloudMachine(
   config: NodeConfig,
-  { log, stop, control }: Pick<LifeParts, 'log' | 'stop' | 'control'>,
+  { log, stop, control }: Pick<RunContext, 'log' | 'stop' | 'control'>,
 ): Promise<OwnMachine | null> {
   const { methods } = config.discovery;
   if (methods.length === 0) return null;
@@ -397,8 +408,8 @@ async function identifyCloudMachine(
     await control.waitFor({ sentence: 'it is looking up this machine in the cloud API.' }, config);
   }
   const { findOwnMachine } = await import('../discovery/own-machine.ts');
-  const patience = { isAwaited, signal: stop.orderly };
-  return findOwnMachine(methods, { ...patience, clock: systemClock, log });
+  const waitOptions = { isAwaited, signal: stop.orderly };
+  return findOwnMachine(methods, { ...waitOptions, clock: systemClock, log });
 }
 
 const noGossipKeys: GossipKeysReport = { source: null, ids: [], problem: null };

@@ -1,9 +1,9 @@
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { unlessRefused } from '../etcd/client/etcd-fault.ts';
+import { ignoreAuthError } from '../etcd/client/etcd-fault.ts';
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
 
 /** Conditions of the local etcd. Each one implies the one before. */
-export type Standing = 'answers' | 'has quorum' | 'leads';
+export type EtcdCondition = 'answers' | 'has quorum' | 'leads';
 
 const bounds = { timeoutMs: 1_000 };
 
@@ -12,11 +12,11 @@ const bounds = { timeoutMs: 1_000 };
  * stalled may be stale (S24). A linearizable read comes first, because an etcd that was stalled
  * still believes that it is the leader.
  */
-export async function standsNow(own: EtcdEndpoint, standing: Standing): Promise<boolean> {
+export async function standsNow(own: EtcdEndpoint, condition: EtcdCondition): Promise<boolean> {
   try {
-    if (standing !== 'answers') await own.get(clusterRecordKey, bounds).catch(unlessRefused);
+    if (condition !== 'answers') await own.get(clusterRecordKey, bounds).catch(ignoreAuthError);
     const { memberId, leaderId } = await own.status(bounds);
-    return standing !== 'leads' || leaderId === memberId;
+    return condition !== 'leads' || leaderId === memberId;
   } catch {
     return false;
   }

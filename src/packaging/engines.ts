@@ -3,30 +3,30 @@ import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 
 /** A third-party binary that is included in the single-file build. */
-export interface Engine {
+export interface BundledBinary {
   readonly name: 'node' | 'etcd';
   readonly path: string;
 }
 
 /** The identifiers that vulnerability scanners use, without the version. */
-const known = {
+const scannerIds = {
   node: { cpe: 'cpe:2.3:a:nodejs:node.js', purl: 'pkg:generic/node@' },
   etcd: { cpe: 'cpe:2.3:a:etcd:etcd', purl: 'pkg:golang/go.etcd.io/etcd/server/v3@v' },
 };
 
 /** Adds binaries to a CycloneDX SBOM file, and returns its new text. */
-export function listEngines(sbomPath: string, engines: readonly Engine[]): string {
+export function addBinariesToSbom(sbomPath: string, binaries: readonly BundledBinary[]): string {
   const sbom = JSON.parse(readFileSync(sbomPath, 'utf8'));
-  const components = [...sbom.components, ...engines.map(component)];
+  const components = [...sbom.components, ...binaries.map(component)];
   const text = `${JSON.stringify({ ...sbom, components }, null, 1)}\n`;
   writeFileSync(sbomPath, text);
   return text;
 }
 
-function component({ name, path }: Engine) {
+function component({ name, path }: BundledBinary) {
   const version = versionOf(path);
   const content = createHash('sha256').update(readFileSync(path)).digest('hex');
-  const { cpe, purl } = known[name];
+  const { cpe, purl } = scannerIds[name];
   return {
     'bom-ref': name,
     type: 'application',
@@ -39,8 +39,8 @@ function component({ name, path }: Engine) {
 /** Returns null for a binary that this machine cannot run. */
 function versionOf(path: string): string | null {
   try {
-    const said = execFileSync(path, ['--version'], { encoding: 'utf8', stdio: 'pipe' });
-    return /\d+\.\d+\.\d+/.exec(said)?.[0] ?? null;
+    const output = execFileSync(path, ['--version'], { encoding: 'utf8', stdio: 'pipe' });
+    return /\d+\.\d+\.\d+/.exec(output)?.[0] ?? null;
   } catch {
     return null;
   }

@@ -6,7 +6,7 @@ import { optionNames, optionOf } from '../config/options.ts';
 
 /** Generates `e2d(1)` from the `--help` texts. */
 export function manPage(commands: readonly Command[], version: string): string {
-  const ofNode = optionNames.flatMap((name) => entry(name, optionOf(name)));
+  const nodeOptionEntries = optionNames.flatMap((name) => entry(name, optionOf(name)));
   return `${[
     `.TH E2D 1 "" "e2d ${version}" "User Commands"`,
     '.SH NAME',
@@ -20,7 +20,7 @@ export function manPage(commands: readonly Command[], version: string): string {
     '.SH NODE OPTIONS',
     'Set each option with a flag, an environment variable (E2D_DATA_DIR for \\-\\-data\\-dir) or',
     '/etc/e2d.yaml. Precedence: flag, environment variable, config file, default.',
-    ...ofNode,
+    ...nodeOptionEntries,
     '.SH FILES',
     '.TP',
     '/etc/e2d.yaml, /etc/e2d/NAME.yaml',
@@ -34,26 +34,39 @@ export function manPage(commands: readonly Command[], version: string): string {
 }
 
 function section({ words, summary, argument, flags, examples }: Command): readonly string[] {
-  const own = Object.entries(flags).filter((flag) => !isNodeOption(...flag));
-  const shared = Object.entries(flags).flatMap((flag) => (isNodeOption(...flag) ? [flag[0]] : []));
+  const commandFlags = Object.entries(flags).filter((flag) => !isNodeOption(...flag));
+  const nodeFlags = Object.entries(flags).flatMap((flag) =>
+    isNodeOption(...flag) ? [flag[0]] : [],
+  );
   return [
-    `.SS "${escaped(['e2d', ...words, ...(argument ? [argument.name] : [])].join(' '))}"`,
-    escaped(summary),
-    ...own.flatMap(([name, option]) => entry(name, option)),
-    ...(shared.length === 0 ? [] : ['.PP', `Node options: ${escaped(shared.join(', '))}.`]),
-    ...examples.flatMap(({ does, line }) => ['.PP', escaped(`${does}:`), '.br', escaped(line)]),
+    `.SS "${escapeRoff(['e2d', ...words, ...(argument ? [argument.name] : [])].join(' '))}"`,
+    escapeRoff(summary),
+    ...commandFlags.flatMap(([name, option]) => entry(name, option)),
+    ...(nodeFlags.length === 0
+      ? []
+      : ['.PP', `Node options: ${escapeRoff(nodeFlags.join(', '))}.`]),
+    ...examples.flatMap(({ does, line }) => [
+      '.PP',
+      escapeRoff(`${does}:`),
+      '.br',
+      escapeRoff(line),
+    ]),
   ];
 }
 
 function entry(name: string, option: Option): readonly string[] {
   const short = option.short === undefined ? '' : `-${option.short}, `;
   const { placeholder } = option.kind;
-  const value = placeholder === null ? '' : ` \\fI${escaped(placeholder)}\\fR`;
-  return ['.TP', `\\fB${escaped(`${short}--${name}`)}\\fR${value}`, escaped(withDefault(option))];
+  const value = placeholder === null ? '' : ` \\fI${escapeRoff(placeholder)}\\fR`;
+  return [
+    '.TP',
+    `\\fB${escapeRoff(`${short}--${name}`)}\\fR${value}`,
+    escapeRoff(withDefault(option)),
+  ];
 }
 
 /** Escapes characters that are special in roff. */
-function escaped(text: string): string {
+function escapeRoff(text: string): string {
   return text
     .replaceAll('\\', '\\e')
     .replaceAll('-', '\\-')

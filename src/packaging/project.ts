@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** The project root, with a trailing slash. */
-export const projectFolder = fileURLToPath(new URL('../../', import.meta.url));
+export const projectRoot = fileURLToPath(new URL('../../', import.meta.url));
 
 /** e2d's package metadata. */
-export interface About {
+export interface PackageMetadata {
   readonly version: string;
   readonly description: string;
   readonly license: string;
@@ -15,6 +15,6 @@ export interface About {
   readonly dependencies: Readonly<Record<string, string>>;
 }
 
-export function readPackageMetadata(): About {
-  return JSON.parse(readFileSync(join(projectFolder, 'package.json'), 'utf8'));
+export function readPackageMetadata(): PackageMetadata {
+  return JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
 }

@@ -24,7 +24,7 @@ const claims = ['none', 'readable', 'unreadable', 'lost', 'unknown'] as const;
 /**
  * The boolean fields of an announcement, one bit each. Bits that a later version adds are ignored.
  */
-const signs = [
+const flagFields = [
   'snapshotsFail',
   'storeIsInDoubt',
   'mayBeCopy',
@@ -56,8 +56,8 @@ const indexOf = (names: readonly string[]) =>
     .max(names.length - 1);
 
 /** To keep the metadata short, 0 stands for a value that can be derived from other fields. */
-const told = z.literal(0);
-const textOrDerived = z.union([text, told]);
+const derived = z.literal(0);
+const textOrDerived = z.union([text, derived]);
 
 /**
  * The fields are: id, SHA-256 in base64url, revision, the lineage to replace (0: the node's own),
@@ -98,7 +98,7 @@ const salvageSchema = z.tuple([
 ]);
 
 /** Concatenated fingerprints of eight characters each. */
-const marks = z
+const fingerprints = z
   .string()
   .regex(/^([0-9a-f]{8}){0,16}$/)
   .optional()
@@ -123,17 +123,17 @@ const announcementSchema = z
     text,
     text.optional(),
     text.optional(),
-    z.union([logSchema, told]).optional(),
+    z.union([logSchema, derived]).optional(),
     z.int().nonnegative().nullish(),
     z.int().nonnegative().nullish(),
     // This is only for display, so an overlong value must not invalidate the announcement.
     text.optional().catch(undefined),
-    marks,
+    fingerprints,
     text.optional().catch(undefined),
     text.optional().catch(undefined),
     text.optional().catch(undefined),
     text.optional().catch(undefined),
-    marks,
+    fingerprints,
     text.optional().catch(undefined),
     text.optional().catch(undefined),
     text.optional().catch(undefined),
@@ -173,11 +173,11 @@ export function encodeAnnouncement(announcement: Announcement): Uint8Array | nul
   // The free disk space is dropped next, because no decision about members depends on it.
   const { diskFreeBytes, ...withoutDisk } = announcement;
   if (diskFreeBytes !== undefined) {
-    const whole = fitting(fieldsOf(announcement, announcement.unreachable.length));
+    const whole = encodeIfFits(fieldsOf(announcement, announcement.unreachable.length));
     return whole ?? encodeAnnouncement(withoutDisk);
   }
   for (let kept = announcement.unreachable.length; kept >= 0; kept -= 1) {
-    const bytes = fitting(fieldsOf(announcement, kept));
+    const bytes = encodeIfFits(fieldsOf(announcement, kept));
     if (bytes !== null) return bytes;
   }
   const { zone, ...withoutZone } = announcement;
@@ -192,14 +192,16 @@ export function encodeAnnouncement(announcement: Announcement): Uint8Array | nul
   if (lostMember !== undefined) return encodeAnnouncement(withoutMember);
   const { storeUrl, storeContent, ...withoutUrl } = announcement;
   if (storeUrl !== undefined) return encodeAnnouncement(withoutUrl);
-  const { memberMarks, ...withoutMarks } = announcement;
-  if (memberMarks !== undefined) return encodeAnnouncement(withoutMarks);
+  const { memberMarks, ...withoutFingerprints } = announcement;
+  if (memberMarks !== undefined) return encodeAnnouncement(withoutFingerprints);
   const { fit, log, salvage, ...withoutFit } = announcement;
   if ((fit ?? log ?? salvage) !== undefined) return encodeAnnouncement(withoutFit);
   const { settingsMark, ...withoutSettings } = announcement;
   if (settingsMark !== undefined) return encodeAnnouncement(withoutSettings);
   const { parentLineage, ...rest } = announcement;
-  return parentLineage === undefined ? fitting(abridged(announcement)) : encodeAnnouncement(rest);
+  return parentLineage === undefined
+    ? encodeIfFits(abbreviatedFields(announcement))
+    : encodeAnnouncement(rest);
 }
 
 /** Encodes as much of the message as fits. Returns null if too little of it would be left. */
@@ -208,14 +210,16 @@ function withMessage(announcement: Announcement, message: string): Uint8Array | 
   for (let length = metadataLimitBytes; length >= 64; length -= 16) {
     const cut = `${Array.from(whole).slice(0, length).join('')}...`;
     const fallback = whole.length <= length ? whole : cut;
-    const bytes = fitting(fieldsOf({ ...announcement, fallback }, announcement.unreachable.length));
+    const bytes = encodeIfFits(
+      fieldsOf({ ...announcement, fallback }, announcement.unreachable.length),
+    );
     if (bytes !== null) return bytes;
   }
   return null;
 }
 
 /** Returns the fields as metadata, or null if they are too long. */
-function fitting(fields: readonly unknown[]): Uint8Array | null {
+function encodeIfFits(fields: readonly unknown[]): Uint8Array | null {
   const bytes = new TextEncoder().encode(JSON.stringify(fields));
   return bytes.length <= metadataLimitBytes ? bytes : null;
 }
@@ -224,7 +228,7 @@ function fitting(fields: readonly unknown[]): Uint8Array | null {
  * Abbreviates fields that can be derived from the peer URL. A name that is a prefix of its host
  * becomes a length, and a client URL on the same host becomes a port.
  */
-function abridged(announcement: Announcement): readonly unknown[] {
+function abbreviatedFields(announcement: Announcement): readonly unknown[] {
   const { name, peerUrl, clientUrl } = announcement;
   const [own, nodeId, , , , ...rest] = fieldsOf(announcement, 0);
   const port = Number(clientUrl.slice(clientUrl.lastIndexOf(':') + 1));
@@ -266,8 +270,8 @@ function fieldsOf(a: Announcement, unreachableKept: number): unknown[] {
 function appendedFields(announcement: Announcement): readonly unknown[] {
   const { parentLineage, fit, log, storeUrl, kin, salvage, ...seen } = announcement;
   const end = log && [log.term, log.index, log.isOlder ? 1 : 0];
-  const bits = signs.map((sign, bit) => (announcement[sign] ? 2 ** bit : 0));
-  const given = bits.reduce((sum, bit) => sum + bit, 0) || undefined;
+  const bits = flagFields.map((flag, bit) => (announcement[flag] ? 2 ** bit : 0));
+  const flagBits = bits.reduce((sum, bit) => sum + bit, 0) || undefined;
   const older = kin?.join('');
   const place = [seen.machine, seen.zone, seen.storeContent, seen.lostMember];
   const known = [
@@ -280,7 +284,7 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     salvage && [salvage.term, salvage.index, salvage.revision, salvage.isSuspect ? 1 : 0],
     seen.fallback,
   ];
-  const fields = [parentLineage, fit, end, log?.revision, given, storeUrl, older, ...known];
+  const fields = [parentLineage, fit, end, log?.revision, flagBits, storeUrl, older, ...known];
   const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, ''];
   const count = fields.findLastIndex((field) => field !== undefined) + 1;
   return fields.slice(0, count).map((field, at) => field ?? empty[at]);
@@ -319,11 +323,12 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
   const fields = parseJson(bytes);
   const parsed = announcementSchema.safeParse(fields);
   if (!parsed.success) return null;
-  const [, nodeId, named, peerUrl, client, requiredSize, status, data, ...rest] = parsed.data;
-  const name = typeof named === 'number' ? nameIn(peerUrl, named) : named;
+  const [, nodeId, nameOrLength, peerUrl, client, requiredSize, status, data, ...rest] =
+    parsed.data;
+  const name = typeof nameOrLength === 'number' ? nameIn(peerUrl, nameOrLength) : nameOrLength;
   if (name === '') return null;
   const [clusterId, lineage, vote, unreachable, etcdVersion, e2dVersion, ...more] = rest;
-  const [parentLineage, fit, log, revision, given, storeUrl, kin, ...place] = more;
+  const [parentLineage, fit, log, revision, flagBits, storeUrl, kin, ...place] = more;
   const [
     machine,
     zone,
@@ -368,7 +373,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     ...(salvage ? { salvage: decodeSalvage(salvage) } : {}),
     ...(fallback ? { fallback } : {}),
     ...Object.fromEntries(
-      signs.filter((_, bit) => (given ?? 0) & (2 ** bit)).map((sign) => [sign, true]),
+      flagFields.filter((_, bit) => (flagBits ?? 0) & (2 ** bit)).map((flag) => [flag, true]),
     ),
   };
 }
@@ -402,7 +407,7 @@ function decodeSnapshot(
   fields: z.infer<typeof snapshotSchema>,
   lineage: string | null,
 ): PinnedSnapshot {
-  const [id, hash, revision, replaced, ordered, leftBehind, jumps, etcdVersion, ofRevision] =
+  const [id, hash, revision, replaced, isRequested, leftBehind, jumps, etcdVersion, ofRevision] =
     fields;
   const replaces = replaced === 0 ? lineage : replaced;
   return {
@@ -410,7 +415,7 @@ function decodeSnapshot(
     sha256: Buffer.from(hash, 'base64url').toString('hex'),
     revision,
     ...(replaces === null ? {} : { replaces }),
-    ...(ordered ? { isOrdered: true } : {}),
+    ...(isRequested ? { isOrdered: true } : {}),
     ...(leftBehind ? { leftBehind } : {}),
     ...(jumps === undefined ? {} : { jumps }),
     ...(etcdVersion === undefined ? {} : { copy: { etcdVersion, ofRevision: ofRevision ?? 0 } }),

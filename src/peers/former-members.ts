@@ -5,8 +5,8 @@ import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
 /** Often enough that they learn of our cluster before theirs counts as one that stayed (S15). */
-const lookEveryMs = 3_000;
-const answersWithinMs = 1_000;
+const pollIntervalMs = 3_000;
+const statusTimeoutMs = 1_000;
 
 /**
  * Looks for the members of the cluster that this one was restored from. Gossip contacts an address
@@ -16,7 +16,7 @@ export class FormerMembers {
   readonly #resources: Pick<NodeResources, 'clock' | 'config' | 'endpoints'>;
   readonly #onChanged: () => void;
   #former: readonly FormerMember[] = [];
-  #looking: { readonly stop: () => void } | null = null;
+  #polling: { readonly stop: () => void } | null = null;
   /** The hosts at which a former member answered in the last poll. */
   hosts: readonly string[] = [];
 
@@ -34,15 +34,15 @@ export class FormerMembers {
     this.#former = former;
     if (former.length === 0) return;
     const { clock } = this.#resources;
-    this.#looking = startPolling((signal) => this.#look(signal), { clock, firstAfterMs: 0 });
+    this.#polling = startPolling((signal) => this.#poll(signal), { clock, firstAfterMs: 0 });
   }
 
   stop(): void {
-    this.#looking?.stop();
-    this.#looking = null;
+    this.#polling?.stop();
+    this.#polling = null;
   }
 
-  async #look(signal: AbortSignal): Promise<number> {
+  async #poll(signal: AbortSignal): Promise<number> {
     const { endpoints, config } = this.#resources;
     const found = await Promise.all(
       this.#former.map(async ({ id, peerUrl }) => {
@@ -51,7 +51,7 @@ export class FormerMembers {
         if (url === config.urls.clientAdvertise) return [];
         const status = await endpoints
           .at(url)
-          .status({ signal, timeoutMs: answersWithinMs })
+          .status({ signal, timeoutMs: statusTimeoutMs })
           .catch(() => null);
         return status?.memberId === id ? [host] : [];
       }),
@@ -61,6 +61,6 @@ export class FormerMembers {
       this.hosts = hosts;
       this.#onChanged();
     }
-    return lookEveryMs;
+    return pollIntervalMs;
   }
 }

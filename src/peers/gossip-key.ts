@@ -6,8 +6,8 @@ import { E2dError, textOf } from '../errors/e2d-error.ts';
 const idLabel = 'e2d gossip key\0';
 const keySizes: ReadonlySet<number> = new Set([16, 24, 32]);
 /** The most keys in a file, because every key is tried on a message that cannot be decrypted. */
-const mostKeys = 8;
-const longestFile = 64 * 1024;
+const maxKeys = 8;
+const maxFileBytes = 64 * 1024;
 const readableByGroup = 0o040;
 const openToOthers = 0o027;
 
@@ -73,11 +73,11 @@ export async function readGossipKeyFile(path: string): Promise<GossipKeyFile> {
 export function parseGossipKeys(text: string, path: string): readonly GossipKey[] {
   const byId = new Map<string, GossipKey>();
   for (const [index, line] of text.split('\n').entries()) {
-    const written = line.replace(/#.*$/s, '').trim();
-    if (written === '') continue;
-    const bytes = decodeKey(written);
+    const encoded = line.replace(/#.*$/s, '').trim();
+    if (encoded === '') continue;
+    const bytes = decodeKey(encoded);
     if (bytes === null) {
-      throw unusable(
+      throw gossipKeyError(
         `Line ${index + 1} of the gossip key file ${path} is not a key of 16, 24 or 32 bytes ` +
           'in base64 or hex.',
       );
@@ -85,9 +85,11 @@ export function parseGossipKeys(text: string, path: string): readonly GossipKey[
     const key = new GossipKey(bytes);
     byId.set(key.id, byId.get(key.id) ?? key);
   }
-  if (byId.size === 0) throw unusable(`The gossip key file ${path} contains no key.`);
-  if (byId.size > mostKeys) {
-    throw unusable(`The gossip key file ${path} contains ${byId.size} keys. The maximum is 8.`);
+  if (byId.size === 0) throw gossipKeyError(`The gossip key file ${path} contains no key.`);
+  if (byId.size > maxKeys) {
+    throw gossipKeyError(
+      `The gossip key file ${path} contains ${byId.size} keys. The maximum is 8.`,
+    );
   }
   return [...byId.values()];
 }
@@ -101,8 +103,8 @@ function decodeKey(text: string): Buffer | null {
   if (isHex) return Buffer.from(text, 'hex');
   if (!/^[A-Za-z0-9+/]+={0,2}$/.test(text)) return null;
   const bytes = Buffer.from(text, 'base64');
-  const isWhole = bytes.toString('base64').replace(/=+$/, '') === text.replace(/=+$/, '');
-  return isWhole && keySizes.has(bytes.length) ? bytes : null;
+  const isCanonical = bytes.toString('base64').replace(/=+$/, '') === text.replace(/=+$/, '');
+  return isCanonical && keySizes.has(bytes.length) ? bytes : null;
 }
 
 async function readPrivate(path: string): Promise<{ text: string; mode: number }> {
@@ -111,13 +113,13 @@ async function readPrivate(path: string): Promise<{ text: string; mode: number }
     const file = await open(path, 'r');
     try {
       const { mode } = await file.stat();
-      const { buffer, bytesRead } = await file.read(Buffer.alloc(longestFile + 1));
+      const { buffer, bytesRead } = await file.read(Buffer.alloc(maxFileBytes + 1));
       found = { text: buffer.toString('latin1', 0, bytesRead), mode };
     } finally {
       await file.close();
     }
   } catch (cause) {
-    throw unusable(`Cannot read the gossip key file ${path}: ${textOf(cause)}.`, cause);
+    throw gossipKeyError(`Cannot read the gossip key file ${path}: ${textOf(cause)}.`, cause);
   }
   if ((found.mode & openToOthers) !== 0) {
     const mode = (found.mode & 0o777).toString(8).padStart(4, '0');
@@ -131,13 +133,13 @@ async function readPrivate(path: string): Promise<{ text: string; mode: number }
       },
     );
   }
-  if (found.text.length > longestFile) {
-    throw unusable(`The gossip key file ${path} is longer than ${longestFile} bytes.`);
+  if (found.text.length > maxFileBytes) {
+    throw gossipKeyError(`The gossip key file ${path} is longer than ${maxFileBytes} bytes.`);
   }
   return found;
 }
 
-function unusable(message: string, cause?: unknown): E2dError {
+function gossipKeyError(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_GOSSIP_KEY',
     remedy:

@@ -22,7 +22,7 @@ import {
 } from './gossip-key.ts';
 
 /** Polling costs only one small read, and also notices a changed symlink. */
-const lookEveryMs = 5_000;
+const pollIntervalMs = 5_000;
 
 export interface GossipKeysReport {
   /** The file that the keys come from; null when gossip is not encrypted. */
@@ -49,22 +49,24 @@ export class GossipKeys {
   readonly #path: string;
   readonly #log: GossipKeysDeps['log'];
   /** The last valid content of the file. */
-  #found: GossipKeyFile;
+  #lastValid: GossipKeyFile;
   #inUse: readonly string[];
-  #problem: string | null = null;
+  #lastError: string | null = null;
 
   private constructor(path: string, found: GossipKeyFile, deps: GossipKeysDeps & IsFile) {
     const { log, scheduler, isFile } = deps;
     this.#path = path;
     this.#log = log;
-    this.#found = found;
+    this.#lastValid = found;
     this.keyring = new Keyring(bytesOf(found.keys));
     this.#inUse = idsOf(found.keys);
     log.info({ from: path, ids: this.#inUse }, 'gossip is encrypted');
-    const looks$ = repeatProbe$({ everyMs$: of(lookEveryMs), scheduler }, () => from(this.#look()));
+    const polls$ = repeatProbe$({ everyMs$: of(pollIntervalMs), scheduler }, () =>
+      from(this.#reload()),
+    );
     const isSame = (one: GossipKeyReading, other: GossipKeyReading) =>
       isDeepStrictEqual(one, other);
-    this.readings$ = isFile ? looks$.pipe(distinctUntilChanged(isSame)) : NEVER;
+    this.readings$ = isFile ? polls$.pipe(distinctUntilChanged(isSame)) : NEVER;
   }
 
   /**
@@ -87,18 +89,18 @@ export class GossipKeys {
   }
 
   report(): GossipKeysReport {
-    return { source: this.#path, ids: this.#inUse, problem: this.#problem };
+    return { source: this.#path, ids: this.#inUse, problem: this.#lastError };
   }
 
   warnings(): readonly string[] {
-    const { warnings } = this.#found;
-    if (this.#problem === null) return warnings;
-    return [...warnings, `Still using the previous gossip keys: ${this.#problem}`];
+    const { warnings } = this.#lastValid;
+    if (this.#lastError === null) return warnings;
+    return [...warnings, `Still using the previous gossip keys: ${this.#lastError}`];
   }
 
   /** Activates these keys, unless the file has changed again. A later call then activates those. */
   use(ids: readonly string[]): void {
-    const { keys } = this.#found;
+    const { keys } = this.#lastValid;
     const before = this.#inUse;
     if (ids.join() === before.join() || ids.join() !== idsOf(keys).join()) return;
     this.keyring.replace(bytesOf(keys));
@@ -119,19 +121,19 @@ export class GossipKeys {
   }
 
   /** Reads the key file again. An invalid file changes nothing. */
-  async #look(): Promise<GossipKeyReading> {
+  async #reload(): Promise<GossipKeyReading> {
     const found = await readGossipKeyFile(this.#path).catch(textOf);
     const problem = typeof found === 'string' ? found : null;
-    if (typeof found !== 'string') this.#found = found;
-    this.#tell(problem);
-    this.#problem = problem;
-    const { keys, warnings } = this.#found;
+    if (typeof found !== 'string') this.#lastValid = found;
+    this.#logProblem(problem);
+    this.#lastError = problem;
+    const { keys, warnings } = this.#lastValid;
     const inFile = problem === null ? idsOf(keys) : [];
     return { inFile, inUse: this.#inUse, warnings, problem };
   }
 
-  #tell(problem: string | null): void {
-    if (problem === this.#problem) return;
+  #logProblem(problem: string | null): void {
+    if (problem === this.#lastError) return;
     const from = this.#path;
     if (problem === null) this.#log.info({ from }, 'the gossip key file is valid again');
     else this.#log.warn({ from, problem }, 'still using the previous gossip keys');

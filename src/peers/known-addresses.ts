@@ -7,8 +7,8 @@ import { readSmallFile } from '../etcd/data-dir/small-file.ts';
 import type { Log } from '../log/create-log.ts';
 
 /** More than any cluster has, even with the dead nodes that it still remembers. */
-const mostAddresses = 100;
-const addressesSchema = z.array(z.string().min(1)).max(mostAddresses);
+const maxAddresses = 100;
+const addressesSchema = z.array(z.string().min(1)).max(maxAddresses);
 
 export interface KnownAddressesParts {
   readonly stateDir: string;
@@ -26,9 +26,9 @@ export async function readKnownAddresses({
 }: KnownAddressesParts): Promise<readonly string[]> {
   try {
     return addressesSchema.parse(JSON.parse(await readSmallFile(pathIn(stateDir))));
-  } catch (problem) {
-    if (!isMissing(problem)) {
-      const why = textOf(problem);
+  } catch (error) {
+    if (!isMissing(error)) {
+      const why = textOf(error);
       log.warn(`Cannot read the last known peer addresses from ${pathIn(stateDir)}: ${why}`);
     }
     return [];
@@ -36,22 +36,22 @@ export async function readKnownAddresses({
 }
 
 /** Writes the latest addresses to the state dir, until the stream ends. */
-export function keepKnownAddresses(
+export function persistKnownAddresses(
   addresses$: Observable<readonly string[]>,
   { stateDir, log }: KnownAddressesParts,
 ): Subscription {
   const path = pathIn(stateDir);
   const write = async (addresses: readonly string[]) => {
-    const text = `${JSON.stringify(addresses.slice(0, mostAddresses))}\n`;
-    await writeFileAtomically(path, text).catch((problem: unknown) => {
-      log.warn(`Cannot write the peer addresses to ${path}: ${textOf(problem)}`);
+    const text = `${JSON.stringify(addresses.slice(0, maxAddresses))}\n`;
+    await writeFileAtomically(path, text).catch((error: unknown) => {
+      log.warn(`Cannot write the peer addresses to ${path}: ${textOf(error)}`);
     });
   };
   return addresses$.pipe(concatMap(write)).subscribe();
 }
 
-function isMissing(problem: unknown): boolean {
-  return problem instanceof Error && 'code' in problem && problem.code === 'ENOENT';
+function isMissing(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }
 
 function pathIn(stateDir: string): string {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { distinctUntilChanged, map, merge, NEVER, type Observable, switchMap } from 'rxjs';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
-import { askUnheard$, currentGossipState } from './unheard.ts';
+import { currentGossipState, probePeerlessEtcds$ } from './unheard.ts';
 
 /** Includes the gossip keys: a separate observer would break the replay of older event logs. */
 export function observePeers(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
@@ -15,11 +15,11 @@ function observeGossip(resources: ReadOnlyNodeResources): Observable<NodeEvent> 
     switchMap((gossip) =>
       gossip === null
         ? NEVER
-        : merge(gossip.peers$(), gossip.looks$, askUnheard$(resources), NEVER),
+        : merge(gossip.peers$(), gossip.looks$, probePeerlessEtcds$(resources), NEVER),
     ),
     map(() => currentGossipState(resources)),
     distinctUntilChanged((before, after) => isDeepStrictEqual(before, after)),
-    map((heard) => ({ type: 'gossip.changed', atMs: clock.nowMs(), ...heard })),
+    map((state) => ({ type: 'gossip.changed', atMs: clock.nowMs(), ...state })),
   );
 }
 

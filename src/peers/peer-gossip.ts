@@ -18,8 +18,9 @@ const leaveTimeoutMs = 1_500;
 /** The most gossip warnings in a status, because anyone can send unreadable messages. */
 const maxGossipWarnings = 5;
 
-const untold = "Cannot gossip this node's state, because its name and addresses are too long.";
-const shorter = 'Use IP addresses or shorter host names.';
+const tooLongMessage =
+  "Cannot gossip this node's state, because its name and addresses are too long.";
+const tooLongRemedy = 'Use IP addresses or shorter host names.';
 
 /** Returns a node's gossip configuration, for both real and simulated sockets. */
 export function poolConfig(config: NodeConfig, name: string): GossipConfig {
@@ -31,7 +32,7 @@ export function poolConfig(config: NodeConfig, name: string): GossipConfig {
     bootstrap: bootstrapAddresses.map(({ host, port }) => hostPort(host, port)),
     ...(gossipLabel === null ? {} : { label: gossipLabel }),
     // A dead node's name is free immediately, so that a replacement machine can reuse it.
-    settings: { deadNodeReclaimTimeMs: 1, givesNameUp, plaintext: plaintextAt(config) },
+    settings: { deadNodeReclaimTimeMs: 1, givesNameUp, plaintext: plaintextPolicy(config) },
   };
 }
 
@@ -50,7 +51,7 @@ function givesNameUp(holder: Uint8Array, claimant: Uint8Array): boolean {
  * Returns how to treat unencrypted gossip. Keys are introduced together with TLS, and during that
  * migration nodes with and without keys must be able to communicate.
  */
-function plaintextAt({ tls }: NodeConfig): 'refused' | 'accepted' | 'sent' {
+function plaintextPolicy({ tls }: NodeConfig): 'refused' | 'accepted' | 'sent' {
   switch (tls?.migration ?? null) {
     case 'prepare':
       return 'sent';
@@ -84,16 +85,16 @@ export class PeerGossip {
   readonly #known: readonly string[];
   readonly #log: PeerGossipOptions['log'];
   /** The addresses at which peers were seen since startup. */
-  #met: readonly string[] = [];
+  #seenAddresses: readonly string[] = [];
   /** Addresses from the member list, and from discovery. */
   #listed: readonly string[] = [];
   #discovered: readonly string[] = [];
   #discovery: DiscoveryWatch | null = null;
-  readonly #looks = new Subject<void>();
+  readonly #discoveryPolls = new Subject<void>();
   /** Emits whenever a source of `--peer-discovery` has answered, or has failed to. */
-  readonly looks$: Observable<void> = this.#looks.asObservable();
+  readonly looks$: Observable<void> = this.#discoveryPolls.asObservable();
   /** A status warning while this node's announcement is too long to send. */
-  #untold: string | null = null;
+  #tooLongWarning: string | null = null;
   #hasLeft = false;
 
   private constructor(name: string, gossip: Gossip, { known = [], log = null }: PeerGossipOptions) {
@@ -112,7 +113,7 @@ export class PeerGossip {
     const peers = new PeerGossip(name, gossip, options);
     // The subscription ends when gossip stops.
     peers.addresses$().subscribe((addresses) => {
-      peers.#met = addresses;
+      peers.#seenAddresses = addresses;
       peers.#seekAll();
     });
     await gossip.start();
@@ -158,7 +159,12 @@ export class PeerGossip {
   }
 
   #seekAll(): void {
-    this.#gossip.seek([...this.#known, ...this.#met, ...this.#listed, ...this.#discovered]);
+    this.#gossip.seek([
+      ...this.#known,
+      ...this.#seenAddresses,
+      ...this.#listed,
+      ...this.#discovered,
+    ]);
   }
 
   /** Also looks for peers at the addresses from discovery, until gossip stops. */
@@ -170,7 +176,7 @@ export class PeerGossip {
       onFound: (addresses) => {
         this.#discovered = addresses;
         this.#seekAll();
-        this.#looks.next();
+        this.#discoveryPolls.next();
       },
     });
   }
@@ -183,14 +189,17 @@ export class PeerGossip {
     if (this.#hasLeft) return;
     const metadata = encodeAnnouncement(announcement);
     if (metadata !== null) {
-      this.#untold = null;
+      this.#tooLongWarning = null;
       this.#gossip.setMetadata(metadata);
       return;
     }
-    if (this.#untold === null) {
-      this.#log?.error({ code: 'E2D_ANNOUNCEMENT_TOO_LONG', remedy: shorter }, untold);
+    if (this.#tooLongWarning === null) {
+      this.#log?.error(
+        { code: 'E2D_ANNOUNCEMENT_TOO_LONG', remedy: tooLongRemedy },
+        tooLongMessage,
+      );
     }
-    this.#untold = `${untold} ${shorter}`;
+    this.#tooLongWarning = `${tooLongMessage} ${tooLongRemedy}`;
   }
 
   /**
@@ -198,12 +207,14 @@ export class PeerGossip {
    * announcement.
    */
   warnings(): readonly string[] {
-    const problems = this.#gossip.standingProblems().map(({ message }) => message);
+    const problems = this.#gossip.activeProblems().map(({ message }) => message);
     const more = problems.length - maxGossipWarnings;
-    const told = problems.slice(0, maxGossipWarnings).map((message) => `gossip: ${message}`);
+    const shownProblems = problems
+      .slice(0, maxGossipWarnings)
+      .map((message) => `gossip: ${message}`);
     const others = more > 0 ? [`gossip: ${more} more addresses have problems`] : [];
-    const own = this.#untold === null ? [] : [this.#untold];
-    return [...own, ...(this.#discovery?.warnings() ?? []), ...told, ...others];
+    const own = this.#tooLongWarning === null ? [] : [this.#tooLongWarning];
+    return [...own, ...(this.#discovery?.warnings() ?? []), ...shownProblems, ...others];
   }
 
   /** Returns a message for each `--peer-discovery` source that fails or has not answered yet. */
@@ -216,7 +227,7 @@ export class PeerGossip {
     const { addr: host, port } = this.#gossip.view().self;
     return {
       own: hostPort(host, port),
-      silent: this.#gossip.silentAddresses(),
+      silent: this.#gossip.unresponsiveAddresses(),
       seeksNobody: this.#gossip.seeksNobody(),
     };
   }

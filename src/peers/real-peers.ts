@@ -9,7 +9,7 @@ import { createGossip } from '../gossip/gossip.ts';
 import { GossipError } from '../gossip/gossip-error.ts';
 import type { Keyring } from '../gossip/wire/keyring.ts';
 import type { Log } from '../log/create-log.ts';
-import { keepKnownAddresses, readKnownAddresses } from './known-addresses.ts';
+import { persistKnownAddresses, readKnownAddresses } from './known-addresses.ts';
 import { PeerGossip, poolConfig } from './peer-gossip.ts';
 
 export interface RealPeersOptions {
@@ -27,12 +27,12 @@ export async function meetRealPeers(
   const incarnation = incarnationAt(systemClock.wallTime());
   const pool = createGossip({ ...poolConfig(config, identity.name), keyring, incarnation });
   pool.problems$.subscribe(({ code, subject, message }) => log.warn({ code, subject }, message));
-  const place = { stateDir: config.stateDir, log };
-  const known = await readKnownAddresses(place);
-  const peers = await PeerGossip.start(identity.name, pool, { known, log }).catch((problem) => {
-    throw problem instanceof GossipError ? gossipStartError(problem) : problem;
+  const addressFile = { stateDir: config.stateDir, log };
+  const known = await readKnownAddresses(addressFile);
+  const peers = await PeerGossip.start(identity.name, pool, { known, log }).catch((error) => {
+    throw error instanceof GossipError ? gossipStartError(error) : error;
   });
-  keepKnownAddresses(peers.addresses$(), place);
+  persistKnownAddresses(peers.addresses$(), addressFile);
   const { discovery, gossip, requiredSize } = config;
   const { host, port } = gossip.advertise;
   const own = hostPort(host, port);
@@ -59,20 +59,20 @@ export async function meetRealPeers(
  * be free a minute later.
  */
 function gossipStartError(cause: GossipError): E2dError {
-  const isTaken = cause.code === 'GOSSIP_ADDRESS_IN_USE';
+  const isInUse = cause.code === 'GOSSIP_ADDRESS_IN_USE';
   return new E2dError(`Cannot start gossip: ${cause.message}.`, {
     code: 'E2D_GOSSIP_ADDR',
-    ...(isTaken ? {} : { remedy: 'Set --gossip-addr to an address and port that e2d can bind.' }),
+    ...(isInUse ? {} : { remedy: 'Set --gossip-addr to an address and port that e2d can bind.' }),
     cause,
   });
 }
 
-const highestFirst = 0xf000_0000;
+const maxInitialIncarnation = 0xf000_0000;
 
 /**
  * Returns an incarnation above that of every earlier run, provided that the clock has advanced. If
  * it has not, the node raises its incarnation once the pool tells it the earlier one (S21).
  */
 function incarnationAt(now: Date): number {
-  return Math.min(Math.max(1, Math.floor(now.getTime() / 1000)), highestFirst);
+  return Math.min(Math.max(1, Math.floor(now.getTime() / 1000)), maxInitialIncarnation);
 }

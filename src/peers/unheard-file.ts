@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
-import type { UnheardMemory } from '../runtime/host.ts';
+import type { UngossipedEtcdStore } from '../runtime/host.ts';
 
 const etcdsSchema = z.array(
   z.tuple([z.string(), z.object({ clusterId: z.string().min(1).nullable() })]),
@@ -12,7 +12,7 @@ const etcdsSchema = z.array(
  * Stores unheard etcds in the state dir. A missing or unreadable file counts as empty, because a
  * member with data must start anyway.
  */
-export function unheardFile(stateDir: string): UnheardMemory {
+export function unheardFile(stateDir: string): UngossipedEtcdStore {
   const path = join(stateDir, 'unheard.json');
   return {
     read: async () => {

@@ -1,36 +1,36 @@
 import { type Observable, of } from 'rxjs';
-import type { Peer, Unheard } from '../../machines/facts.ts';
+import type { EtcdWithoutGossip, Peer } from '../../machines/facts.ts';
 import { isLoopbackPeerUrl } from '../../machines/quorum.ts';
 import { parseAddress } from '../config/address.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { isCertificateError, isEtcdAuthError, toEtcdFault } from '../etcd/client/etcd-fault.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
-import type { UnheardEtcd } from '../runtime/host.ts';
+import type { UngossipedEtcd } from '../runtime/host.ts';
 import { clientUrlAt } from '../runtime/host-of.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 
-const askEveryMs = 1_000;
-const askTimeoutMs = 1_000;
+const probeIntervalMs = 1_000;
+const probeTimeoutMs = 1_000;
 
 /** The current peers, and the etcds at addresses where gossip sees no node ("unheard" etcds). */
-interface Heard {
+interface GossipState {
   readonly peers: readonly Peer[];
-  readonly unheard?: Unheard;
+  readonly unheard?: EtcdWithoutGossip;
   readonly undiscovered?: readonly string[];
 }
 
 /** Includes unheard etcds only once all required nodes are present. Nothing acts on them before. */
-export function currentGossipState(resources: ReadOnlyNodeResources): Heard {
+export function currentGossipState(resources: ReadOnlyNodeResources): GossipState {
   const { gossip, unheard: known } = resources;
   const undiscovered = gossip?.discoveryProblems() ?? [];
   const peers = gossip?.peers() ?? [];
-  const heard = { peers, ...(undiscovered.length === 0 ? {} : { undiscovered }) };
-  if (!areAllNodesPresent(peers, resources)) return heard;
-  const silent = clientUrlsWithoutPeer(resources);
-  const unheard = silent.some((url) => !known.has(url))
+  const state = { peers, ...(undiscovered.length === 0 ? {} : { undiscovered }) };
+  if (!areAllNodesPresent(peers, resources)) return state;
+  const peerlessUrls = clientUrlsWithoutPeer(resources);
+  const unheard = peerlessUrls.some((url) => !known.has(url))
     ? 'unasked'
-    : silent.filter((url) => known.get(url) !== null);
-  return unheard.length === 0 ? heard : { ...heard, unheard };
+    : peerlessUrls.filter((url) => known.get(url) !== null);
+  return unheard.length === 0 ? state : { ...state, unheard };
 }
 
 function areAllNodesPresent(
@@ -45,19 +45,19 @@ function areAllNodesPresent(
  * emits after each round. An etcd that stops answering may only be restarting, so it stays listed
  * until a peer appears at its address, even across a restart of this machine (S7).
  */
-export function askUnheard$(resources: ReadOnlyNodeResources): Observable<unknown> {
+export function probePeerlessEtcds$(resources: ReadOnlyNodeResources): Observable<unknown> {
   const { endpoints, gossip, host, unheard, scheduler } = resources;
-  const asked = new Set<string>();
+  const probed = new Set<string>();
   let written = JSON.stringify([...unheard]);
-  const ask = async (url: string, signal: AbortSignal) => {
-    asked.add(url);
+  const probe = async (url: string, signal: AbortSignal) => {
+    probed.add(url);
     const found = await etcdAt(endpoints.at(url), signal);
-    if (!signal.aborted) unheard.set(url, found ?? lasting(unheard.get(url), resources));
+    if (!signal.aborted) unheard.set(url, found ?? stillRelevant(unheard.get(url), resources));
   };
   // This is not an effect of the chart, because it only matters for this machine's next start.
-  const remember = async () => {
+  const persist = async () => {
     const etcds = [...unheard].flatMap(([url, found]) => {
-      const etcd = lasting(found, resources);
+      const etcd = stillRelevant(found, resources);
       return etcd === null ? [] : [[url, etcd] as const];
     });
     const text = JSON.stringify(etcds);
@@ -79,22 +79,22 @@ export function askUnheard$(resources: ReadOnlyNodeResources): Observable<unknow
     const urls = clientUrlsWithoutPeer(resources);
     // A peer that reappears and later disappears is probed again. An entry that was remembered from
     // before the start stays until its address is known again.
-    for (const url of asked) {
-      if (!urls.includes(url) && asked.delete(url)) unheard.delete(url);
+    for (const url of probed) {
+      if (!urls.includes(url) && probed.delete(url)) unheard.delete(url);
     }
-    await Promise.all(urls.map((url) => ask(url, signal)));
-    await remember();
+    await Promise.all(urls.map((url) => probe(url, signal)));
+    await persist();
   };
-  return repeatProbe$({ everyMs$: of(askEveryMs), scheduler }, () => abortable$(round));
+  return repeatProbe$({ everyMs$: of(probeIntervalMs), scheduler }, () => abortable$(round));
 }
 
-async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<UnheardEtcd | null> {
+async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<UngossipedEtcd | null> {
   try {
-    const { clusterId } = await endpoint.status({ timeoutMs: askTimeoutMs, signal });
+    const { clusterId } = await endpoint.status({ timeoutMs: probeTimeoutMs, signal });
     return { clusterId };
-  } catch (problem) {
-    const fault = toEtcdFault(problem);
-    return isCertificateError(fault) || isEtcdAuthError(fault) ? { clusterId: null } : null;
+  } catch (error) {
+    const etcdError = toEtcdFault(error);
+    return isCertificateError(etcdError) || isEtcdAuthError(etcdError) ? { clusterId: null } : null;
   }
 }
 
@@ -103,10 +103,10 @@ async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<Unhe
  * for a node without a cluster, and not if it belonged to the cluster that this node has lost,
  * which is to be restored.
  */
-function lasting(
-  found: UnheardEtcd | null | undefined,
+function stillRelevant(
+  found: UngossipedEtcd | null | undefined,
   { voters, belonging: { clusterId: own } }: Pick<ReadOnlyNodeResources, 'voters' | 'belonging'>,
-): UnheardEtcd | null {
+): UngossipedEtcd | null {
   if (found === null || found === undefined || voters.length > 0) return null;
   const isOther = own === null || (found.clusterId !== null && found.clusterId !== own);
   return isOther ? found : null;
@@ -119,7 +119,6 @@ function clientUrlsWithoutPeer({ gossip, config }: ReadOnlyNodeResources): reado
     return host === null ? [] : [clientUrlAt(host, config.urls.clientAdvertise)];
   });
   // An etcd at our own address is not another node (S22).
-  const isElsewhere = (url: string) =>
-    url !== config.urls.clientAdvertise && !isLoopbackPeerUrl(url);
-  return [...new Set(urls)].filter(isElsewhere);
+  const isRemote = (url: string) => url !== config.urls.clientAdvertise && !isLoopbackPeerUrl(url);
+  return [...new Set(urls)].filter(isRemote);
 }

@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Identity } from '../../machines/facts.ts';
-import { seatsOf } from '../../machines/membership/size.ts';
+import { desiredSizeOf } from '../../machines/membership/size.ts';
 import type { Announcement } from '../../machines/node/announcement.ts';
 import { e2dVersion } from '../config/e2d-version.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import { explainDiskTrouble, isDiskUnwritable } from '../errors/disk-trouble.ts';
+import { explainDiskError, isDiskUnwritable } from '../errors/disk-trouble.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
 import { inspectDataDir } from '../etcd/data-dir/own-data.ts';
@@ -13,14 +13,14 @@ import type { Log } from '../log/create-log.ts';
 import type { GossipKeys } from './gossip-keys.ts';
 
 /** Temporary errors, which end once disk space is freed or all TLS files are replaced. */
-const passing: ReadonlySet<string> = new Set([
+const transientCodes: ReadonlySet<string> = new Set([
   'E2D_DISK',
   'E2D_TLS_OUT_OF_DATE',
   'E2D_TLS_REFUSED',
 ]);
-const tryAgainAfterMs = 2_000;
+const retryDelayMs = 2_000;
 
-export interface Waiting {
+export interface WaitOptions {
   readonly log: Log;
   readonly signal: AbortSignal;
   readonly openKeys: (config: NodeConfig) => Promise<Pick<GossipKeys, 'keyring' | 'follow'> | null>;
@@ -31,7 +31,7 @@ export interface Waiting {
 }
 
 /**
- * Runs `getReady`, and retries it after temporary errors. Meanwhile it gossips that this member's
+ * Runs `prepare`, and retries it after temporary errors. Meanwhile it gossips that this member's
  * data is here, because peers would consider a machine without e2d and etcd dead, and remove its
  * member (S11). Each attempt reloads the configuration: the cause may be an address that was the
  * only one at boot, or an option that has since been corrected.
@@ -41,48 +41,49 @@ export interface Waiting {
  */
 export async function prepareWhileGossiping<T>(
   first: NodeConfig,
-  getReady: (config: NodeConfig) => Promise<T>,
-  waiting: Waiting,
+  prepare: (config: NodeConfig) => Promise<T>,
+  options: WaitOptions,
 ): Promise<T | null> {
   let config = first;
-  let heard: Heard | null = null;
-  let told = '';
-  const { log, signal } = waiting;
+  let session: GossipSession | null = null;
+  let lastLogged = '';
+  const { log, signal } = options;
   try {
     for (;;) {
       try {
-        return await getReady(config);
+        return await prepare(config);
       } catch (thrown) {
-        const problem = explainDiskTrouble(thrown, config.stateDir);
+        const problem = explainDiskError(thrown, config.stateDir);
         if (!(problem instanceof E2dError)) throw thrown;
         const isUnwritable = isDiskUnwritable(problem.cause);
-        if (!isUnwritable && !passing.has(problem.code)) throw thrown;
-        heard ??= await joinGossipAsMember(config, waiting);
-        if (heard === null && !isUnwritable) throw thrown;
+        if (!isUnwritable && !transientCodes.has(problem.code)) throw thrown;
+        session ??= await joinGossipAsMember(config, options);
+        if (session === null && !isUnwritable) throw thrown;
         const remedy = problem.remedy ?? '';
         // Compare the remedy if there is one, because the message may name a new temporary file.
-        const trouble = `${problem.code} ${remedy || problem.message}`;
-        if (trouble !== told)
+        const errorKey = `${problem.code} ${remedy || problem.message}`;
+        if (errorKey !== lastLogged)
           log.error({ remedy }, `${problem.message} This node waits and retries.`);
-        told = trouble;
-        await waiting.onTrouble(problem, config);
+        lastLogged = errorKey;
+        await options.onTrouble(problem, config);
       }
-      await pause(tryAgainAfterMs, undefined, { signal }).catch(() => undefined);
-      const now = await waiting.reload();
+      await pause(retryDelayMs, undefined, { signal }).catch(() => undefined);
+      const reloaded = await options.reload();
       if (signal.aborted) return null;
-      if (now === null || !isOfSameNode(now, config) || isDeepStrictEqual(now, config)) continue;
+      if (reloaded === null || !isSameNode(reloaded, config) || isDeepStrictEqual(reloaded, config))
+        continue;
       log.info('The configuration has changed. Continuing with the new one.');
-      config = now;
-      await heard?.stop();
-      heard = null;
+      config = reloaded;
+      await session?.stop();
+      session = null;
     }
   } finally {
-    await heard?.stop();
+    await session?.stop();
   }
 }
 
 /** A config file that is read while it is being written may describe another node, or none. */
-function isOfSameNode(one: NodeConfig, other: NodeConfig): boolean {
+function isSameNode(one: NodeConfig, other: NodeConfig): boolean {
   return (
     one.dataDir === other.dataDir &&
     one.stateDir === other.stateDir &&
@@ -91,34 +92,34 @@ function isOfSameNode(one: NodeConfig, other: NodeConfig): boolean {
 }
 
 /** This node's temporary gossip membership, which follows the key file until it is stopped. */
-interface Heard {
+interface GossipSession {
   stop(): Promise<void>;
 }
 
 /** Joins gossip as the member whose data is here. Null if there is none, or gossip cannot start. */
 async function joinGossipAsMember(
   config: NodeConfig,
-  { log, openKeys }: Waiting,
-): Promise<Heard | null> {
+  { log, openKeys }: WaitOptions,
+): Promise<GossipSession | null> {
   const identity = await readIdentity(config.stateDir).catch(() => null);
   const isMember = identity !== null && identity.memberId !== null && identity.plan === null;
-  if (!isMember || (config.requiredSize === 1 && seatsOf(identity) === 1)) return null;
+  if (!isMember || (config.requiredSize === 1 && desiredSizeOf(identity) === 1)) return null;
   const { data } = await inspectDataDir(config.dataDir);
   if (data.kind !== 'readable') return null;
   const keys = await openKeys(config);
-  const following = keys?.follow();
+  const subscription = keys?.follow();
   try {
     const { meetRealPeers } = await import('./real-peers.ts');
     const peers = await meetRealPeers(config, identity, { keyring: keys?.keyring, log });
     peers.announce(announcementOf(config, identity));
     const stop = () => {
-      following?.unsubscribe();
+      subscription?.unsubscribe();
       return peers.stop();
     };
     return { stop };
   } catch {
     // If gossip fails too, the caller reports the original error and exits.
-    following?.unsubscribe();
+    subscription?.unsubscribe();
     return null;
   }
 }

@@ -2,20 +2,20 @@ import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { Certificate } from 'pkijs';
 import { lifetimeOf, signedCertificate, type Validity, validityFrom } from './certificate.ts';
 import { distinguishedName, type Subject, subjectIn } from './distinguished-names.ts';
-import { leadsTo } from './examine.ts';
+import { chainsTo } from './examine.ts';
 import {
-  authorityExtensions,
+  caExtensions,
   leafExtensions,
   type RenewedExtensions,
   renewedExtensions,
 } from './extensions.ts';
-import { pkiFailure } from './failure.ts';
+import { pkiError } from './failure.ts';
 import { distinctHosts } from './host-names.ts';
 import {
   algorithmOf,
   generateKey,
   type KeyAlgorithm,
-  keyFlaw,
+  keyProblem,
   privateKeyPem,
   readPrivateKey,
   readPublicKey,
@@ -23,10 +23,10 @@ import {
 import { pemBlocks, toPem } from './pem.ts';
 import type { Profile } from './profiles.ts';
 import {
+  caError,
   hasSigned,
   type LeafContent,
   openSigner,
-  refusal,
   type SignedCertificate,
   type Signer,
   signLeaf,
@@ -38,7 +38,7 @@ export interface KeyPair {
   readonly key: string;
 }
 
-export interface NewAuthority {
+export interface NewCaOptions {
   readonly algorithm: KeyAlgorithm;
   readonly commonName: string;
   readonly lifetimeMs: number;
@@ -100,7 +100,7 @@ export interface Authority extends Validity {
 }
 
 /** Generates a new CA's key and certificate. Rejects with `E2D_PKI_NAME`. */
-export async function createAuthority(options: NewAuthority): Promise<KeyPair> {
+export async function createCa(options: NewCaOptions): Promise<KeyPair> {
   const { algorithm, commonName, lifetimeMs, now } = options;
   const subject = distinguishedName({ commonName });
   const key = await generateKey(algorithm);
@@ -110,7 +110,7 @@ export async function createAuthority(options: NewAuthority): Promise<KeyPair> {
     issuer: subject,
     validity: validityFrom(now, lifetimeMs),
     publicKey,
-    extensions: authorityExtensions(publicKey),
+    extensions: caExtensions(publicKey),
     signingKey: key,
   });
   return { certificate, key: privateKeyPem(key) };
@@ -126,10 +126,10 @@ export function openAuthority({ certificate, key }: KeyPair): Authority {
   const { commonName, notBefore, notAfter } = signer;
 
   async function withNewKey(
-    wanted: KeyAlgorithm,
+    keyAlgorithm: KeyAlgorithm,
     content: (publicKey: KeyObject) => LeafContent,
   ): Promise<IssuedPair> {
-    const leafKey = await generateKey(wanted);
+    const leafKey = await generateKey(keyAlgorithm);
     const signed = signLeaf(signer, content(createPublicKey(leafKey)));
     return { ...signed, key: privateKeyPem(leafKey) };
   }
@@ -145,27 +145,27 @@ export function openAuthority({ certificate, key }: KeyPair): Authority {
       withNewKey(options.algorithm ?? algorithm, (publicKey) =>
         newContent(signer, { ...options, publicKey }),
       ),
-    async renew(old, { key: given, ...options }) {
+    async renew(old, { key: existingKey, ...options }) {
       const previous = readLeaf(old);
       if (!hasSigned(signer, old)) {
-        throw refusal(
+        throw caError(
           `The certificate to renew was not signed by the CA ${JSON.stringify(commonName)}.`,
         );
       }
       const content = (publicKey: KeyObject) =>
         renewedContent(signer, previous, { ...options, publicKey, isSameIssuer: true });
-      if (given === undefined) return withNewKey(algorithmOf(keyIn(previous)), content);
-      const publicKey = createPublicKey(readPrivateKey(given, 'E2D_PKI_FILE'));
-      refuseFlawed(publicKey);
-      return { ...signLeaf(signer, content(publicKey)), key: given };
+      if (existingKey === undefined) return withNewKey(algorithmOf(keyIn(previous)), content);
+      const publicKey = createPublicKey(readPrivateKey(existingKey, 'E2D_PKI_FILE'));
+      requireUsableKey(publicKey);
+      return { ...signLeaf(signer, content(publicKey)), key: existingKey };
     },
     reissue(old, { trusted, ...options }) {
       const previous = readLeaf(old);
-      if (!leadsTo(old, trusted)) {
-        throw refusal('The certificate to reissue was not signed by a trusted CA.');
+      if (!chainsTo(old, trusted)) {
+        throw caError('The certificate to reissue was not signed by a trusted CA.');
       }
       const publicKey = keyIn(previous);
-      refuseFlawed(publicKey);
+      requireUsableKey(publicKey);
       const isSameIssuer = hasSigned(signer, old);
       return signLeaf(
         signer,
@@ -175,9 +175,9 @@ export function openAuthority({ certificate, key }: KeyPair): Authority {
   };
 }
 
-function refuseFlawed(publicKey: KeyObject): void {
-  const flaw = keyFlaw(publicKey);
-  if (flaw !== null) throw refusal(`The certificate to reissue has ${flaw}.`);
+function requireUsableKey(publicKey: KeyObject): void {
+  const keyIssue = keyProblem(publicKey);
+  if (keyIssue !== null) throw caError(`The certificate to reissue has ${keyIssue}.`);
 }
 
 function newContent(
@@ -212,7 +212,7 @@ function renewedContent(
 
 function hostsFor({ profile, hosts }: IssueOptions): readonly string[] {
   if (profile === 'client' || hosts.length > 0) return distinctHosts(hosts);
-  throw pkiFailure(
+  throw pkiError(
     'E2D_PKI_NAME',
     `A ${profile} certificate requires at least one host name or IP address for clients to verify.`,
   );
@@ -225,12 +225,12 @@ function hostsFor({ profile, hosts }: IssueOptions): readonly string[] {
 function readLeaf(pem: string): Certificate {
   const block = pemBlocks(pem).find(({ label }) => label === 'CERTIFICATE');
   if (block === undefined) {
-    throw pkiFailure('E2D_PKI_FILE', 'The file to renew contains no PEM certificate.');
+    throw pkiError('E2D_PKI_FILE', 'The file to renew contains no PEM certificate.');
   }
   const { leaf, isAuthority } = decode(block.der);
   if (!isAuthority) return leaf;
   const { commonName } = subjectIn(leaf.subject);
-  throw pkiFailure(
+  throw pkiError(
     'E2D_PKI_FILE',
     `${JSON.stringify(commonName)} is a CA certificate. A CA must be rotated, not renewed.`,
   );
@@ -240,7 +240,7 @@ function decode(der: Buffer): { readonly leaf: Certificate; readonly isAuthority
   try {
     return { leaf: Certificate.fromBER(der), isAuthority: new X509Certificate(der).ca };
   } catch (cause) {
-    throw pkiFailure('E2D_PKI_FILE', 'Cannot parse the certificate to renew.', cause);
+    throw pkiError('E2D_PKI_FILE', 'Cannot parse the certificate to renew.', cause);
   }
 }
 

@@ -13,9 +13,9 @@ import {
 } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { syncFolder } from '../files/sync-folder.ts';
+import { syncDirectory } from '../files/sync-folder.ts';
 import type { KeyPair } from './authority.ts';
-import { pkiFailure } from './failure.ts';
+import { pkiError } from './failure.ts';
 
 /** A file to write. Certificates are world-readable, and keys are private to their owner. */
 export interface NewFile {
@@ -48,12 +48,12 @@ export async function checkOutputPaths(
   paths: readonly string[],
   { force, forced }: { readonly force: boolean; readonly forced: string },
 ): Promise<void> {
-  const twice = paths.find((path, at) => paths.indexOf(path) !== at);
-  if (twice !== undefined) {
-    throw pkiFailure('E2D_PKI_FILE', `Two outputs have the same path, ${twice}.`);
+  const duplicate = paths.find((path, at) => paths.indexOf(path) !== at);
+  if (duplicate !== undefined) {
+    throw pkiError('E2D_PKI_FILE', `Two outputs have the same path, ${duplicate}.`);
   }
   if (force) return;
-  const found = await Promise.all(paths.map(isThere));
+  const found = await Promise.all(paths.map(pathExists));
   const existing = paths.filter((_, at) => found[at] === true);
   if (existing.length === 0) return;
   const verb = existing.length === 1 ? 'exists' : 'exist';
@@ -68,7 +68,7 @@ export async function checkOutputPaths(
  * Replaces the first certificate in a PEM file with a leaf from the same issuer. Everything else is
  * kept, including the chain and any key in the same file.
  */
-export function withLeaf(pem: string, leaf: string): string {
+export function replaceLeaf(pem: string, leaf: string): string {
   return pem.replace(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/, leaf.trim());
 }
 
@@ -84,12 +84,12 @@ export async function writeFiles(files: readonly NewFile[]): Promise<void> {
   try {
     for (const file of files) prepared.push(await prepare(file));
     for (const { temporary, target } of prepared) await rename(temporary, target);
-    const folders = new Set(prepared.map(({ target }) => dirname(target)));
+    const directories = new Set(prepared.map(({ target }) => dirname(target)));
     await removeLeftovers(prepared.map(({ target }) => target));
-    for (const folder of folders) await syncFolder(folder);
+    for (const directory of directories) await syncDirectory(directory);
   } catch (cause) {
     await Promise.all(prepared.map(({ temporary }) => rm(temporary, { force: true })));
-    throw pkiFailure(
+    throw pkiError(
       'E2D_PKI_FILE',
       `Cannot write the certificates and keys: ${textOf(cause)}.`,
       cause,
@@ -100,12 +100,12 @@ export async function writeFiles(files: readonly NewFile[]): Promise<void> {
 /** Removes leftover temporary files of these targets. */
 async function removeLeftovers(targets: readonly string[]): Promise<void> {
   for (const target of targets) {
-    const [folder, start] = [dirname(target), `.${basename(target)}.`];
-    const names = await readdir(folder);
-    const left = names.filter(
+    const [directory, start] = [dirname(target), `.${basename(target)}.`];
+    const names = await readdir(directory);
+    const leftovers = names.filter(
       (name) => name.startsWith(start) && /^[0-9a-f]{12}$/.test(name.slice(start.length)),
     );
-    for (const name of left) await rm(join(folder, name), { force: true });
+    for (const name of leftovers) await rm(join(directory, name), { force: true });
   }
 }
 
@@ -118,14 +118,14 @@ async function prepare({ path, content, kind }: NewFile): Promise<Prepared> {
   await mkdir(dirname(path), { recursive: true, mode: 0o755 });
   const target = await realpath(path).catch(() => path);
   const previous = await stat(target).catch(() => null);
-  if (previous !== null && kind === 'certificate' && !holdsKey(content)) {
-    if (holdsKey(await readFile(target, 'utf8')))
+  if (previous !== null && kind === 'certificate' && !containsKey(content)) {
+    if (containsKey(await readFile(target, 'utf8')))
       throw new Error(`${path} also contains a private key, which would be overwritten`);
   }
-  const folder = dirname(target);
-  const temporary = join(folder, `.${basename(target)}.${randomBytes(6).toString('hex')}`);
-  const modeOfKey = 0o600 | ((previous?.mode ?? 0) & 0o040);
-  const mode = kind === 'key' ? modeOfKey : (previous?.mode ?? 0o644) & 0o777;
+  const directory = dirname(target);
+  const temporary = join(directory, `.${basename(target)}.${randomBytes(6).toString('hex')}`);
+  const keyMode = 0o600 | ((previous?.mode ?? 0) & 0o040);
+  const mode = kind === 'key' ? keyMode : (previous?.mode ?? 0o644) & 0o777;
   const handle = await open(temporary, 'wx', 0o600);
   try {
     await handle.writeFile(content);
@@ -141,7 +141,7 @@ async function prepare({ path, content, kind }: NewFile): Promise<Prepared> {
   return { temporary, target };
 }
 
-function holdsKey(pem: string): boolean {
+function containsKey(pem: string): boolean {
   return pem.includes('PRIVATE KEY-----');
 }
 
@@ -156,7 +156,7 @@ async function keepOwner(path: string, previous: { uid: number; gid: number }): 
 }
 
 /** Checks whether anything exists at the path, even a dangling link. */
-async function isThere(path: string): Promise<boolean> {
+async function pathExists(path: string): Promise<boolean> {
   return lstat(path).then(
     () => true,
     () => false,

@@ -66,7 +66,7 @@ export function validityFrom(now: Date, lifetimeMs: number): Validity {
     lifetimeMs < hourMs
       ? nowMs - lifetimeMs / 12
       : Math.round(nowMs / minuteMs) * minuteMs - 5 * minuteMs;
-  return { notBefore: wholeSecond(startMs), notAfter: wholeSecond(nowMs + lifetimeMs) };
+  return { notBefore: floorToSecond(startMs), notAfter: floorToSecond(nowMs + lifetimeMs) };
 }
 
 /** Recovers the lifetime that was passed to `validityFrom`. */
@@ -76,7 +76,7 @@ export function lifetimeOf({ notBefore, notAfter }: Validity): number {
   return longMs < hourMs ? (spanMs * 12) / 13 : Math.round(longMs / minuteMs) * minuteMs;
 }
 
-function wholeSecond(atMs: number): Date {
+function floorToSecond(atMs: number): Date {
   return new Date(Math.floor(atMs / 1000) * 1000);
 }
 

@@ -1,11 +1,11 @@
 import * as asn1js from 'asn1js';
 import { AttributeTypeAndValue, RelativeDistinguishedNames } from 'pkijs';
-import { pkiFailure } from './failure.ts';
+import { pkiError } from './failure.ts';
 
 const organizationOid = '2.5.4.10';
 const commonNameOid = '2.5.4.3';
 /** The maximum length of a common name or organization, according to X.520. */
-const longestName = 64;
+const maxNameLength = 64;
 const printable = /^\P{Cc}+$/u;
 
 /** The subject of a certificate. etcd uses the common name as the user name. */
@@ -33,11 +33,11 @@ export function distinguishedName({
 }
 
 function attribute({ type, value }: { readonly type: string; readonly value: string }) {
-  if (!printable.test(value) || value.length > longestName) {
-    throw pkiFailure(
+  if (!printable.test(value) || value.length > maxNameLength) {
+    throw pkiError(
       'E2D_PKI_NAME',
-      `A name in a certificate must have 1 to ${longestName} printable characters, but got ` +
-        `${JSON.stringify(value.slice(0, 2 * longestName))}.`,
+      `A name in a certificate must have 1 to ${maxNameLength} printable characters, but got ` +
+        `${JSON.stringify(value.slice(0, 2 * maxNameLength))}.`,
     );
   }
   return new AttributeTypeAndValue({ type, value: new asn1js.Utf8String({ value }) });

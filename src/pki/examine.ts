@@ -12,7 +12,7 @@ export interface PemFile {
 /** The side of a connection that presents the certificate. */
 export type Purpose = 'server' | 'client';
 
-export interface Examination {
+export interface CertificateCheck {
   /** The leaf, optionally followed by intermediate CAs. */
   readonly certificate: PemFile;
   readonly key?: PemFile | undefined;
@@ -24,7 +24,7 @@ export interface Examination {
   readonly now: Date;
 }
 
-export type FlawCode =
+export type CertificateProblemCode =
   | 'no-certificate'
   | 'unreadable-certificate'
   | 'unreadable-key'
@@ -42,8 +42,8 @@ export type FlawCode =
 /**
  * A reason why a file cannot be used. Both texts are full sentences, and the first names the file.
  */
-export interface Flaw {
-  readonly code: FlawCode;
+export interface CertificateProblem {
+  readonly code: CertificateProblemCode;
   readonly path: string;
   readonly sentence: string;
   readonly remedy: string;
@@ -54,43 +54,43 @@ export interface Flaw {
  */
 export const clockSkewMs = 5 * 60_000;
 
-const leastRsaBits = 2048;
+const minRsaBits = 2048;
 const maxNamesShown = 20;
 
 /** Returns all problems with a certificate and its key, in the order of the checks. */
-export function examine(request: Examination): readonly Flaw[] {
+export function checkCertificate(request: CertificateCheck): readonly CertificateProblem[] {
   const { certificate } = request;
   const chain = read(certificate);
   if (!Array.isArray(chain)) return [chain];
   const [leaf] = chain;
   if (leaf === undefined) return [noCertificate(certificate)];
   return [
-    ...keyFlaws(leaf, request),
-    ...validityFlaws(leaf, request),
-    ...chainFlaws(chain, request),
-    ...usageFlaws(leaf, request),
-    ...hostFlaws(leaf, request),
+    ...keyProblems(leaf, request),
+    ...validityProblems(leaf, request),
+    ...chainProblems(chain, request),
+    ...usageProblems(leaf, request),
+    ...hostProblems(leaf, request),
   ];
 }
 
 /** Returns all problems with a CA bundle. An expired CA is not reported. */
-export function examineAuthorities(file: PemFile): readonly Flaw[] {
+export function checkCaBundle(file: PemFile): readonly CertificateProblem[] {
   const all = read(file);
   if (!Array.isArray(all)) return [all];
   if (all.length === 0) return [noCertificate(file)];
   const blocks = file.pem.toString().match(/-----BEGIN [^-]*-----/g) ?? [];
-  const flaws = all
+  const problems = all
     .filter(({ usages }) => !usages.ca)
     .map((one) =>
-      flaw('no-authority', file, {
+      certificateProblem('no-authority', file, {
         sentence: `The certificate "${one.subject}" in ${file.path} is not a CA certificate.`,
         remedy: 'Use a file that contains only CA certificates (CA:TRUE).',
       }),
     );
-  if (blocks.length === all.length) return flaws;
+  if (blocks.length === all.length) return problems;
   return [
-    ...flaws,
-    flaw('not-only-certificates', file, {
+    ...problems,
+    certificateProblem('not-only-certificates', file, {
       sentence: `The CA file ${file.path} contains PEM blocks that are not certificates.`,
       remedy: 'Remove them. etcd cannot read such a file, and any key in it is exposed.',
     }),
@@ -101,47 +101,50 @@ export function examineAuthorities(file: PemFile): readonly Flaw[] {
  * Checks whether the first certificate in a PEM file chains to a trusted CA (PEM), directly or
  * through the certificates after it. Validity periods are not checked.
  */
-export function leadsTo(certificate: string, trusted: string): boolean {
-  const [leaf, ...between] = readCertificates(certificate);
-  return leaf !== undefined && anchorsOf(leaf, between, readCertificates(trusted)).length > 0;
+export function chainsTo(certificate: string, trusted: string): boolean {
+  const [leaf, ...intermediates] = readCertificates(certificate);
+  return leaf !== undefined && anchorsOf(leaf, intermediates, readCertificates(trusted)).length > 0;
 }
 
-function read(file: PemFile): Certificate[] | Flaw {
+function read(file: PemFile): Certificate[] | CertificateProblem {
   try {
     return [...readCertificates(file.pem)];
   } catch (error) {
-    return flaw('unreadable-certificate', file, {
+    return certificateProblem('unreadable-certificate', file, {
       sentence: `Cannot use ${file.path}: ${textOf(error)}`,
       remedy: 'Use a file with PEM-encoded X.509 certificates.',
     });
   }
 }
 
-function noCertificate(file: PemFile): Flaw {
-  return flaw('no-certificate', file, {
+function noCertificate(file: PemFile): CertificateProblem {
+  return certificateProblem('no-certificate', file, {
     sentence: `The file ${file.path} contains no certificate.`,
     remedy: 'Use a file with PEM-encoded X.509 certificates.',
   });
 }
 
-function keyFlaws({ x509, key: facts }: Certificate, request: Examination): readonly Flaw[] {
+function keyProblems(
+  { x509, key: facts }: Certificate,
+  request: CertificateCheck,
+): readonly CertificateProblem[] {
   const { certificate, key } = request;
-  const flaws: Flaw[] = [];
-  if (facts.algorithm === 'rsa' && facts.bits !== null && facts.bits < leastRsaBits) {
-    flaws.push(
-      flaw('weak-key', certificate, {
+  const problems: CertificateProblem[] = [];
+  if (facts.algorithm === 'rsa' && facts.bits !== null && facts.bits < minRsaBits) {
+    problems.push(
+      certificateProblem('weak-key', certificate, {
         sentence: `The RSA key of the certificate ${certificate.path} has only ${facts.bits} bits.`,
-        remedy: `Reissue it with an RSA key of at least ${leastRsaBits} bits, or with ECDSA P-256.`,
+        remedy: `Reissue it with an RSA key of at least ${minRsaBits} bits, or with ECDSA P-256.`,
       }),
     );
   }
-  if (key === undefined) return flaws;
+  if (key === undefined) return problems;
   const readable = readKey(key);
-  if ('code' in readable) return [...flaws, readable];
-  if (x509.checkPrivateKey(readable)) return flaws;
+  if ('code' in readable) return [...problems, readable];
+  if (x509.checkPrivateKey(readable)) return problems;
   return [
-    ...flaws,
-    flaw('key-mismatch', key, {
+    ...problems,
+    certificateProblem('key-mismatch', key, {
       sentence: `The private key ${key.path} does not match the certificate ${certificate.path}.`,
       remedy:
         'Use the matching key. If a renewal was interrupted, run "e2d pki renew" to reissue both.',
@@ -149,7 +152,7 @@ function keyFlaws({ x509, key: facts }: Certificate, request: Examination): read
   ];
 }
 
-function readKey(file: PemFile): KeyObject | Flaw {
+function readKey(file: PemFile): KeyObject | CertificateProblem {
   const isEncrypted = /ENCRYPTED/.test(file.pem.toString());
   try {
     if (!isEncrypted) return createPrivateKey(file.pem);
@@ -160,17 +163,17 @@ function readKey(file: PemFile): KeyObject | Flaw {
     ? `The private key ${file.path} is password-protected, which etcd does not support.`
     : `The file ${file.path} contains no readable private key.`;
   const remedy = 'Use a PEM-encoded private key without a password.';
-  return flaw('unreadable-key', file, { sentence, remedy });
+  return certificateProblem('unreadable-key', file, { sentence, remedy });
 }
 
-function validityFlaws(
+function validityProblems(
   { notBefore, notAfter }: Certificate,
-  { certificate, now }: Examination,
-): readonly Flaw[] {
+  { certificate, now }: CertificateCheck,
+): readonly CertificateProblem[] {
   const { path } = certificate;
   if (now > notAfter) {
     return [
-      flaw('expired', certificate, {
+      certificateProblem('expired', certificate, {
         sentence: `The certificate ${path} expired on ${formatTime(notAfter)}.`,
         remedy: 'Run "e2d pki renew".',
       }),
@@ -178,7 +181,7 @@ function validityFlaws(
   }
   if (now.getTime() + clockSkewMs >= notBefore.getTime()) return [];
   return [
-    flaw('not-yet-valid', certificate, {
+    certificateProblem('not-yet-valid', certificate, {
       sentence:
         `The certificate ${path} is not valid before ${formatTime(notBefore)}, and this ` +
         `machine's clock shows ${formatTime(now)}.`,
@@ -187,33 +190,36 @@ function validityFlaws(
   ];
 }
 
-function chainFlaws(chain: readonly Certificate[], request: Examination): readonly Flaw[] {
+function chainProblems(
+  chain: readonly Certificate[],
+  request: CertificateCheck,
+): readonly CertificateProblem[] {
   const { certificate, authorities, now } = request;
   const trusted = authorities === undefined ? undefined : read(authorities);
-  const [leaf, ...between] = chain;
+  const [leaf, ...intermediates] = chain;
   if (leaf === undefined || authorities === undefined || !Array.isArray(trusted)) return [];
-  const ends = anchorsOf(leaf, between, trusted);
-  if (ends.some((end) => isCurrent(end, now))) return [];
-  const [expired] = ends;
+  const anchors = anchorsOf(leaf, intermediates, trusted);
+  if (anchors.some((anchor) => isCurrent(anchor, now))) return [];
+  const [expired] = anchors;
   if (expired !== undefined) {
     return [
-      flaw('expired-authority', certificate, {
+      certificateProblem('expired-authority', certificate, {
         sentence:
           `The certificate ${certificate.path} was signed by the CA "${expired.subject}" in ` +
-          `${authorities.path}, which is only valid ${lifetime(expired)}.`,
+          `${authorities.path}, which is only valid ${formatValidity(expired)}.`,
         remedy: 'Create a new CA and reissue all certificates.',
       }),
     ];
   }
-  const namesake = trusted.some(({ subject }) => subject === leaf.issuer);
-  const why = namesake
+  const hasSameName = trusted.some(({ subject }) => subject === leaf.issuer);
+  const reason = hasSameName
     ? `the CA named "${leaf.issuer}" in that file has a different key`
     : `its issuer is "${leaf.issuer}"`;
   return [
-    flaw('unknown-authority', certificate, {
+    certificateProblem('unknown-authority', certificate, {
       sentence:
         `The certificate ${certificate.path} was not signed by any CA in ${authorities.path}: ` +
-        `${why}.`,
+        `${reason}.`,
       remedy: 'Use the CA that signed it, or reissue it with "e2d pki gencerts".',
     }),
   ];
@@ -222,31 +228,35 @@ function chainFlaws(chain: readonly Certificate[], request: Examination): readon
 /** Returns the trusted CAs that a certificate chains to, directly or through intermediates. */
 function anchorsOf(
   leaf: Certificate,
-  between: readonly Certificate[],
+  intermediates: readonly Certificate[],
   trusted: readonly Certificate[],
 ): readonly Certificate[] {
   const links = new Set([leaf]);
   for (const link of links) {
-    for (const step of between) if (signed(step, link)) links.add(step);
+    for (const intermediate of intermediates)
+      if (isSignerOf(intermediate, link)) links.add(intermediate);
   }
-  return trusted.filter((authority) => [...links].some((link) => signed(authority, link)));
+  return trusted.filter((ca) => [...links].some((link) => isSignerOf(ca, link)));
 }
 
-function signed(authority: Certificate, { x509 }: Certificate): boolean {
-  if (!authority.usages.ca || !x509.checkIssued(authority.x509)) return false;
-  return x509.verify(authority.x509.publicKey);
+function isSignerOf(ca: Certificate, { x509 }: Certificate): boolean {
+  if (!ca.usages.ca || !x509.checkIssued(ca.x509)) return false;
+  return x509.verify(ca.x509.publicKey);
 }
 
 function isCurrent({ notBefore, notAfter }: Certificate, now: Date): boolean {
   return now <= notAfter && now.getTime() + clockSkewMs >= notBefore.getTime();
 }
 
-function usageFlaws({ usages }: Certificate, request: Examination): readonly Flaw[] {
+function usageProblems(
+  { usages }: Certificate,
+  request: CertificateCheck,
+): readonly CertificateProblem[] {
   const { certificate, purposes } = request;
   return purposes
     .filter((purpose) => !usages[purpose])
     .map((purpose) =>
-      flaw('wrong-usage', certificate, {
+      certificateProblem('wrong-usage', certificate, {
         sentence:
           `The certificate ${certificate.path} cannot be used by a ${purpose}: it lacks the ` +
           `extended key usage ${purpose}Auth.`,
@@ -257,18 +267,22 @@ function usageFlaws({ usages }: Certificate, request: Examination): readonly Fla
     );
 }
 
-function hostFlaws({ x509, names }: Certificate, request: Examination): readonly Flaw[] {
+function hostProblems(
+  { x509, names }: Certificate,
+  request: CertificateCheck,
+): readonly CertificateProblem[] {
   const { certificate, hosts } = request;
-  const missing = hosts.filter((host) => !isNamed(x509, host));
+  const missing = hosts.filter((host) => !coversHost(x509, host));
   if (missing.length === 0) return [];
   const known = [...names.dns, ...names.ips];
   const more = known.length > maxNamesShown ? ` and ${known.length - maxNamesShown} more` : '';
   const named = known.slice(0, maxNamesShown).join(', ');
-  const has = known.length === 0 ? 'it lists no hosts' : `it lists only ${named}${more}`;
+  const hostsText = known.length === 0 ? 'it lists no hosts' : `it lists only ${named}${more}`;
   return [
-    flaw('wrong-host', certificate, {
+    certificateProblem('wrong-host', certificate, {
       sentence:
-        `The certificate ${certificate.path} is not valid for ${missing.join(', ')}: ` + `${has}.`,
+        `The certificate ${certificate.path} is not valid for ${missing.join(', ')}: ` +
+        `${hostsText}.`,
       remedy:
         'Reissue it to include these hosts: run ' +
         `"e2d pki gencerts --hosts ${missing.join(',')}".`,
@@ -277,7 +291,7 @@ function hostFlaws({ x509, names }: Certificate, request: Examination): readonly
 }
 
 /** Checks whether a certificate covers a host. As in etcd, only subject alternative names count. */
-function isNamed(x509: Certificate['x509'], host: string): boolean {
+function coversHost(x509: Certificate['x509'], host: string): boolean {
   const found =
     isIP(host) === 0
       ? x509.checkHost(host, { subject: 'never', partialWildcards: false })
@@ -285,7 +299,7 @@ function isNamed(x509: Certificate['x509'], host: string): boolean {
   return found !== undefined;
 }
 
-function lifetime({ notBefore, notAfter }: Certificate): string {
+function formatValidity({ notBefore, notAfter }: Certificate): string {
   return `from ${formatTime(notBefore)} to ${formatTime(notAfter)}`;
 }
 
@@ -293,10 +307,10 @@ function formatTime(date: Date): string {
   return date.toISOString().replace('.000Z', 'Z');
 }
 
-function flaw(
-  code: FlawCode,
+function certificateProblem(
+  code: CertificateProblemCode,
   { path }: { readonly path: string },
-  texts: Pick<Flaw, 'sentence' | 'remedy'>,
-): Flaw {
+  texts: Pick<CertificateProblem, 'sentence' | 'remedy'>,
+): CertificateProblem {
   return { code, path, ...texts };
 }

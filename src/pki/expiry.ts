@@ -3,7 +3,7 @@ import type { Certificate } from './read-certificates.ts';
 const dayMs = 86_400_000;
 
 /** The numbers of remaining days at which the expiry warning is repeated. */
-const noticeDays = [1, 7, 14, 30] as const;
+const warningDays = [1, 7, 14, 30] as const;
 
 /** The time that a certificate has left, by this machine's clock. */
 export interface Expiry {
@@ -20,11 +20,11 @@ export interface Expiry {
 /** Returns the earliest expiry among a file's certificates, or null if there are none. */
 export function expiryOf(certificates: readonly Certificate[], now: Date): Expiry | null {
   if (certificates.length === 0) return null;
-  const ends = certificates.map(({ notAfter }) => notAfter.getTime());
-  const end = Math.min(...ends);
-  const leftMs = end - now.getTime();
-  const stage = leftMs <= 0 ? 0 : (noticeDays.find((days) => leftMs <= days * dayMs) ?? null);
-  return { notAfter: new Date(end), leftMs, stage };
+  const expiryTimesMs = certificates.map(({ notAfter }) => notAfter.getTime());
+  const earliestMs = Math.min(...expiryTimesMs);
+  const leftMs = earliestMs - now.getTime();
+  const stage = leftMs <= 0 ? 0 : (warningDays.find((days) => leftMs <= days * dayMs) ?? null);
+  return { notAfter: new Date(earliestMs), leftMs, stage };
 }
 
 /** Returns the warning about an expiring file, including `advice`. Null if no warning is due. */
@@ -34,14 +34,14 @@ export function expiryWarning(
   advice: string,
 ): string | null {
   if (stage === null) return null;
-  const when = inSeconds(notAfter);
+  const when = formatUtcSeconds(notAfter);
   if (stage === 0) return `the certificate ${path} expired at ${when}: ${advice}`;
   const days = Math.floor(leftMs / dayMs);
-  const left = days < 1 ? 'less than a day' : days === 1 ? 'one day' : `${days} days`;
-  return `the certificate ${path} expires at ${when}, in ${left}: ${advice}`;
+  const remaining = days < 1 ? 'less than a day' : days === 1 ? 'one day' : `${days} days`;
+  return `the certificate ${path} expires at ${when}, in ${remaining}: ${advice}`;
 }
 
 /** Formats a time in UTC with whole seconds, as in certificates. */
-export function inSeconds(time: Date): string {
+export function formatUtcSeconds(time: Date): string {
   return time.toISOString().replace(/\.\d+Z$/, 'Z');
 }

@@ -27,7 +27,7 @@ const keyEncipherment = 0x20;
 const keyCertSign = 0x04;
 const crlSign = 0x02;
 
-export function authorityExtensions(publicKey: KeyObject): Extension[] {
+export function caExtensions(publicKey: KeyObject): Extension[] {
   return [
     keyUsage(keyCertSign | crlSign),
     extension('basicConstraints', new BasicConstraints({ cA: true }).toSchema(), true),

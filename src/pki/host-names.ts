@@ -1,13 +1,13 @@
 import * as asn1js from 'asn1js';
 import { GeneralName } from 'pkijs';
 import { canonicalIp, ipToBytes } from '../gossip/address.ts';
-import { pkiFailure } from './failure.ts';
+import { pkiError } from './failure.ts';
 
 const dnsNameType = 2;
 const ipAddressType = 7;
 const label = '[a-zA-Z0-9_]([a-zA-Z0-9_-]{0,61}[a-zA-Z0-9_])?';
 const dnsName = new RegExp(`^(\\*\\.)?${label}(\\.${label})*\\.?$`);
-const longestDnsName = 253;
+const maxDnsNameLength = 253;
 
 /**
  * Normalizes and deduplicates hosts, keeping their order. IPv6 addresses are shortened, IPv4-mapped
@@ -28,15 +28,15 @@ export function hostNames(hosts: readonly string[]): GeneralName[] {
   });
 }
 
-function canonicalHost(given: string): string {
-  const host = given.trim().replace(/^\[(.*)\]$/, '$1');
+function canonicalHost(input: string): string {
+  const host = input.trim().replace(/^\[(.*)\]$/, '$1');
   const address = canonicalIp(host);
   if (address !== undefined) return address;
   const looksLikeAddress = /^[\d.]+$/.test(host);
-  if (looksLikeAddress || host.length > longestDnsName || !dnsName.test(host)) {
-    throw pkiFailure(
+  if (looksLikeAddress || host.length > maxDnsNameLength || !dnsName.test(host)) {
+    throw pkiError(
       'E2D_PKI_NAME',
-      `${JSON.stringify(given)} is neither an IP address nor a DNS name.`,
+      `${JSON.stringify(input)} is neither an IP address nor a DNS name.`,
     );
   }
   return host.toLowerCase().replace(/\.$/, '');

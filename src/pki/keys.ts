@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey, generateKeyPair, type KeyObject } fr
 import { promisify } from 'node:util';
 import type { PublicKeyInfo } from 'pkijs';
 import { textOf } from '../errors/e2d-error.ts';
-import { type PkiCode, pkiFailure } from './failure.ts';
+import { type PkiCode, pkiError } from './failure.ts';
 
 /**
  * The key types that e2d generates. It can also sign with and certify longer keys of both kinds.
@@ -12,7 +12,7 @@ export type KeyAlgorithm = (typeof keyAlgorithms)[number];
 
 const generate = promisify(generateKeyPair);
 const curves = ['prime256v1', 'secp384r1', 'secp521r1'];
-const leastRsaBits = 2048;
+const minRsaBits = 2048;
 
 export async function generateKey(algorithm: KeyAlgorithm): Promise<KeyObject> {
   const pair =
@@ -36,7 +36,7 @@ export function readPrivateKey(pem: string, code: PkiCode): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch (cause) {
-    throw pkiFailure(code, `Cannot read the private key: ${textOf(cause)}.`, cause);
+    throw pkiError(code, `Cannot read the private key: ${textOf(cause)}.`, cause);
   }
 }
 
@@ -46,17 +46,17 @@ export function readPublicKey(info: PublicKeyInfo, code: PkiCode): KeyObject {
     const key = Buffer.from(info.toSchema().toBER());
     return createPublicKey({ key, format: 'der', type: 'spki' });
   } catch (cause) {
-    throw pkiFailure(code, `Cannot read the public key: ${textOf(cause)}.`, cause);
+    throw pkiError(code, `Cannot read the public key: ${textOf(cause)}.`, cause);
   }
 }
 
 /** Returns a clause that says why a key is unusable (too weak, or the wrong type), or null. */
-export function keyFlaw(key: KeyObject): string | null {
+export function keyProblem(key: KeyObject): string | null {
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key;
   if (type === 'rsa') {
     const bits = details?.modulusLength ?? 0;
-    return bits < leastRsaBits
-      ? `an RSA key of ${bits} bits; at least ${leastRsaBits} are required`
+    return bits < minRsaBits
+      ? `an RSA key of ${bits} bits; at least ${minRsaBits} are required`
       : null;
   }
   if (type !== 'ec') return `a key of type ${type}; only RSA and ECDSA are supported`;

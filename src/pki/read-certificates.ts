@@ -61,20 +61,20 @@ const certificateBlock = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE--
 export function readCertificates(pem: string | Buffer): readonly Certificate[] {
   const blocks = pem.toString().match(certificateBlock) ?? [];
   if (blocks.length <= maxCertificatesPerFile) return blocks.map(readOne);
-  throw unusable(
+  throw badCertificateError(
     `The file contains ${blocks.length} certificates, and the limit is ${maxCertificatesPerFile}.`,
   );
 }
 
 function readOne(pem: string, index: number): Certificate {
   try {
-    return factsOf(new X509Certificate(pem));
+    return describeCertificate(new X509Certificate(pem));
   } catch (cause) {
-    throw unusable(`Cannot parse certificate ${index + 1} in the file.`, cause);
+    throw badCertificateError(`Cannot parse certificate ${index + 1} in the file.`, cause);
   }
 }
 
-function unusable(message: string, cause?: unknown): E2dError {
+function badCertificateError(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_BAD_CERTIFICATE',
     remedy: 'Use a PEM file that contains only the X.509 certificates you need.',
@@ -82,23 +82,23 @@ function unusable(message: string, cause?: unknown): E2dError {
   });
 }
 
-function factsOf(x509: X509Certificate): Certificate {
+function describeCertificate(x509: X509Certificate): Certificate {
   const subject: Readonly<Record<string, unknown>> = { ...x509.toLegacyObject().subject };
   const extended = x509.keyUsage as readonly string[] | undefined;
-  const isGoodFor = (id: string) =>
+  const allowsUsage = (id: string) =>
     extended === undefined || extended.includes(id) || extended.includes(anyUsageOid);
   const details = x509.publicKey.asymmetricKeyDetails;
   return {
-    commonName: textsOf(subject['CN'])[0] ?? null,
-    organizations: textsOf(subject['O']),
+    commonName: stringsOf(subject['CN'])[0] ?? null,
+    organizations: stringsOf(subject['O']),
     subject: oneLine(x509.subject),
     issuer: oneLine(x509.issuer),
     serial: x509.serialNumber,
     names: readNames(x509.subjectAltName ?? ''),
     usages: {
       ca: x509.ca,
-      server: isGoodFor(usageOids.serverAuth),
-      client: isGoodFor(usageOids.clientAuth),
+      server: allowsUsage(usageOids.serverAuth),
+      client: allowsUsage(usageOids.clientAuth),
     },
     notBefore: dateOf(x509.validFrom),
     notAfter: dateOf(x509.validTo),
@@ -119,7 +119,7 @@ function dateOf(text: string): Date {
 }
 
 /** Node returns a single value as a string, and repeated values as a list. */
-function textsOf(value: unknown): readonly string[] {
+function stringsOf(value: unknown): readonly string[] {
   const all: readonly unknown[] = Array.isArray(value) ? value : [value];
   return all.filter((one) => typeof one === 'string');
 }
@@ -139,9 +139,9 @@ function readNames(text: string): SubjectNames {
   for (let at = 0; at < text.length; ) {
     alternativeName.lastIndex = at;
     const found = alternativeName.exec(text);
-    const [all = '', kind = '', written = ''] = found ?? [];
-    if (kind === 'DNS') dns.push(unquoted(written));
-    if (kind === 'IP Address') ips.push(shortAddress(unquoted(written)));
+    const [all = '', kind = '', rawValue = ''] = found ?? [];
+    if (kind === 'DNS') dns.push(unquoted(rawValue));
+    if (kind === 'IP Address') ips.push(shortAddress(unquoted(rawValue)));
     otherName.lastIndex = at + all.length;
     at = otherName.lastIndex + (otherName.exec(text)?.[0].length ?? 0) + ', '.length;
   }

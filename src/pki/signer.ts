@@ -3,8 +3,8 @@ import { Certificate, type Extension, type RelativeDistinguishedNames } from 'pk
 import type { E2dError } from '../errors/e2d-error.ts';
 import { signedCertificate, type Validity, validityFrom } from './certificate.ts';
 import { subjectIn } from './distinguished-names.ts';
-import { pkiFailure } from './failure.ts';
-import { keyFlaw, readPrivateKey } from './keys.ts';
+import { pkiError } from './failure.ts';
+import { keyProblem, readPrivateKey } from './keys.ts';
 import { maxCertificatesPerFile, pemBlocks } from './pem.ts';
 
 /** A CA key and its certificate. */
@@ -37,13 +37,13 @@ export interface SignedCertificate {
 /** Loads a CA's key and certificate. Throws `E2D_PKI_AUTHORITY`, like `openAuthority`. */
 export function openSigner(certificates: string, keyPem: string): Signer {
   const key = readPrivateKey(keyPem, 'E2D_PKI_AUTHORITY');
-  const flaw = keyFlaw(key);
-  if (flaw !== null) throw refusal(`The CA has ${flaw}.`);
-  const x509 = ownCertificate(certificates, key);
+  const keyIssue = keyProblem(key);
+  if (keyIssue !== null) throw caError(`The CA has ${keyIssue}.`);
+  const x509 = certificateMatchingKey(certificates, key);
   const certificate = Certificate.fromBER(x509.raw);
   const { commonName } = subjectIn(certificate.subject);
   if (!x509.ca) {
-    throw refusal(`The certificate ${JSON.stringify(commonName)} is not a CA certificate.`);
+    throw caError(`The certificate ${JSON.stringify(commonName)} is not a CA certificate.`);
   }
   const { notBefore, notAfter } = certificate;
   return {
@@ -60,13 +60,13 @@ export function openSigner(certificates: string, keyPem: string): Signer {
 export function signLeaf(signer: Signer, content: LeafContent): SignedCertificate {
   const { now, lifetimeMs, subject, publicKey, extensions } = content;
   refuseInvalidCa(signer, now);
-  const wanted = validityFrom(now, lifetimeMs);
-  const isCutShort = wanted.notAfter > signer.notAfter;
-  const notAfter = isCutShort ? signer.notAfter : wanted.notAfter;
+  const requested = validityFrom(now, lifetimeMs);
+  const isCutShort = requested.notAfter > signer.notAfter;
+  const notAfter = isCutShort ? signer.notAfter : requested.notAfter;
   const certificate = signedCertificate({
     subject,
     issuer: signer.certificate.subject,
-    validity: { notBefore: wanted.notBefore, notAfter },
+    validity: { notBefore: requested.notBefore, notAfter },
     publicKey,
     extensions,
     signingKey: signer.key,
@@ -75,32 +75,32 @@ export function signLeaf(signer: Signer, content: LeafContent): SignedCertificat
 }
 
 /** Tells whether the signer signed a certificate (PEM), which may have expired since. */
-export function hasSigned({ x509: authority }: Signer, pem: string): boolean {
+export function hasSigned({ x509: ca }: Signer, pem: string): boolean {
   try {
     const certificate = new X509Certificate(pem);
-    return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
+    return certificate.checkIssued(ca) && certificate.verify(ca.publicKey);
   } catch {
     return false;
   }
 }
 
 function refuseInvalidCa({ commonName, notBefore, notAfter }: Signer, now: Date): void {
-  const authority = `The CA ${JSON.stringify(commonName)}`;
-  if (now >= notAfter) throw refusal(`${authority} expired at ${notAfter.toISOString()}.`);
+  const ca = `The CA ${JSON.stringify(commonName)}`;
+  if (now >= notAfter) throw caError(`${ca} expired at ${notAfter.toISOString()}.`);
   if (now >= notBefore) return;
-  throw refusal(
-    `${authority} is not valid before ${notBefore.toISOString()}, and this machine's clock ` +
+  throw caError(
+    `${ca} is not valid before ${notBefore.toISOString()}, and this machine's clock ` +
       `shows ${now.toISOString()}.`,
   );
 }
 
-function ownCertificate(text: string, key: KeyObject): X509Certificate {
+function certificateMatchingKey(text: string, key: KeyObject): X509Certificate {
   const blocks = pemBlocks(text).filter(({ label }) => label === 'CERTIFICATE');
   if (blocks.length === 0) {
-    throw refusal('The CA file contains no PEM certificate.');
+    throw caError('The CA file contains no PEM certificate.');
   }
   if (blocks.length > maxCertificatesPerFile) {
-    throw refusal(
+    throw caError(
       `The CA file contains ${blocks.length} certificates, and the limit is ` +
         `${maxCertificatesPerFile}.`,
     );
@@ -109,17 +109,17 @@ function ownCertificate(text: string, key: KeyObject): X509Certificate {
     const certificate = parse(der);
     if (certificate.checkPrivateKey(key)) return certificate;
   }
-  throw refusal('The CA key does not match the CA certificate.');
+  throw caError('The CA key does not match the CA certificate.');
 }
 
 function parse(der: Buffer): X509Certificate {
   try {
     return new X509Certificate(der);
   } catch (cause) {
-    throw refusal('Cannot parse the CA certificate.', cause);
+    throw caError('Cannot parse the CA certificate.', cause);
   }
 }
 
-export function refusal(message: string, cause?: unknown): E2dError {
-  return pkiFailure('E2D_PKI_AUTHORITY', message, cause);
+export function caError(message: string, cause?: unknown): E2dError {
+  return pkiError('E2D_PKI_AUTHORITY', message, cause);
 }

@@ -4,16 +4,19 @@ import type { Playground } from './playground.ts';
 import type { PlaygroundNode } from './playground-node.ts';
 
 /** Performs an action on a node, and reports it or its refusal in the feed. Never rejects. */
-export async function act(
+export async function performAction(
   playground: Playground,
   node: PlaygroundNode,
   action: Action,
 ): Promise<void> {
-  const refusal = refusalOf(playground, node, action);
-  if (refusal !== null) return playground.tell('you', refusal);
+  const blocker = actionBlocker(playground, node, action);
+  if (blocker !== null) return playground.tell('you', blocker);
   const { name } = node;
   const paused = node.processes().paused;
-  playground.tell('you', paused && action === 'pause' ? `resume ${name}` : sentences[action](name));
+  playground.tell(
+    'you',
+    paused && action === 'pause' ? `resume ${name}` : actionMessages[action](name),
+  );
   try {
     await injectFault(playground, node, action);
   } catch (error) {
@@ -21,7 +24,7 @@ export async function act(
   }
 }
 
-const sentences: Readonly<Record<Action, (name: string) => string>> = {
+const actionMessages: Readonly<Record<Action, (name: string) => string>> = {
   'kill-etcd': (name) => `kill etcd on ${name}`,
   'kill-e2d': (name) => `kill e2d on ${name}; etcd keeps running (r restarts e2d)`,
   'power-off': (name) => `power off ${name} (r starts it again)`,
@@ -32,7 +35,11 @@ const sentences: Readonly<Record<Action, (name: string) => string>> = {
   heal: (name) => `reconnect ${name} to the network`,
 };
 
-function refusalOf(playground: Playground, node: PlaygroundNode, action: Action): string | null {
+function actionBlocker(
+  playground: Playground,
+  node: PlaygroundNode,
+  action: Action,
+): string | null {
   const { e2d, etcd, paused } = node.processes();
   const { name } = node;
   switch (action) {

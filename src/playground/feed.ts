@@ -8,7 +8,7 @@ export interface FeedLine {
 }
 
 /** Formats elapsed time as `1:05`. */
-export function clockOf(atMs: number): string {
+export function formatElapsed(atMs: number): string {
   const seconds = Math.floor(atMs / 1000);
   return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
 }

@@ -6,7 +6,7 @@ import { acquireStateLock, type StateLock } from '../etcd/data-dir/state-lock.ts
 import { nullIfMissing } from '../files/missing.ts';
 import { type Listeners, loopbackListeners } from './loopback.ts';
 import { killAllIn } from './processes.ts';
-import { refuseLongPath } from './sandbox.ts';
+import { assertShortPath } from './sandbox.ts';
 
 const port = z.int().min(1).max(65_535);
 const listenersFile = 'listeners.json';
@@ -19,13 +19,13 @@ export class KeptDirectory {
   readonly folder: string;
   readonly listeners: readonly Listeners[];
   readonly #lock: StateLock;
-  readonly #endNow = (): void => void killAllIn(this.folder);
+  readonly #killAll = (): void => void killAllIn(this.folder);
 
   private constructor(folder: string, listeners: readonly Listeners[], lock: StateLock) {
     this.folder = folder;
     this.listeners = listeners;
     this.#lock = lock;
-    process.on('exit', this.#endNow);
+    process.on('exit', this.#killAll);
   }
 
   /**
@@ -34,9 +34,9 @@ export class KeptDirectory {
    * do not match the request.
    */
   static async open(folder: string, size: number): Promise<KeptDirectory> {
-    refuseLongPath(folder);
+    assertShortPath(folder);
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    await refuseOthers(folder);
+    await assertPlaygroundDirectory(folder);
     const lock = await acquireStateLock(folder).catch((cause: unknown) => {
       if (!(cause instanceof E2dError) || cause.code !== 'E2D_ALREADY_RUNNING') throw cause;
       throw new E2dError(`A playground is already running in ${folder}.`, {
@@ -47,7 +47,7 @@ export class KeptDirectory {
     });
     try {
       killAllIn(folder);
-      return new KeptDirectory(folder, await listenersIn(folder, size), lock);
+      return new KeptDirectory(folder, await loadOrCreateListeners(folder, size), lock);
     } catch (error) {
       await lock.release();
       throw error;
@@ -56,14 +56,14 @@ export class KeptDirectory {
 
   /** Kills all of the cluster's processes, like a power loss. */
   async remove(): Promise<void> {
-    process.off('exit', this.#endNow);
-    this.#endNow();
+    process.off('exit', this.#killAll);
+    this.#killAll();
     await this.#lock.release();
   }
 }
 
 /** Every process that uses this directory is killed, so it must belong to a playground only. */
-async function refuseOthers(folder: string): Promise<void> {
+async function assertPlaygroundDirectory(folder: string): Promise<void> {
   const names = await readdir(folder);
   if (names.length === 0 || names.includes(listenersFile)) return;
   throw new E2dError(`${folder} contains unrelated files: ${names.slice(0, 3).join(', ')}.`, {
@@ -72,7 +72,7 @@ async function refuseOthers(folder: string): Promise<void> {
   });
 }
 
-async function listenersIn(folder: string, size: number): Promise<readonly Listeners[]> {
+async function loadOrCreateListeners(folder: string, size: number): Promise<readonly Listeners[]> {
   const file = join(folder, listenersFile);
   const text = await readFile(file, 'utf8').catch(nullIfMissing);
   if (text === null) {

@@ -34,12 +34,12 @@ const controlC = '\u0003';
 const controlD = '\u0004';
 
 /** Parses a chunk of terminal input, which may contain several keys. */
-export function keysOf(chunk: string): Key[] {
+export function parseKeys(chunk: string): Key[] {
   const keys: Key[] = [];
   let rest = chunk;
   while (rest !== '') {
     const length = sequenceLength(rest);
-    keys.push(keyOf(rest.slice(0, length)));
+    keys.push(parseKey(rest.slice(0, length)));
     rest = rest.slice(length);
   }
   return keys;
@@ -52,7 +52,7 @@ function sequenceLength(text: string): number {
   return end < 0 ? text.length : end + 1;
 }
 
-function keyOf(text: string): Key {
+function parseKey(text: string): Key {
   const action = actions.get(text);
   if (action !== undefined) return { kind: 'hurt', action };
   if (/^[1-9]$/.test(text)) return { kind: 'select', index: Number(text) - 1 };

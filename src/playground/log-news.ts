@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { jsonOrNull } from '../errors/json-or-null.ts';
 
-const line = z.object({
+const logLineSchema = z.object({
   msg: z.string(),
   level: z.string().optional(),
   rule: z.string().nullish(),
@@ -20,42 +20,44 @@ const line = z.object({
 });
 
 /** Descriptions of the effects that the feed shows. The others are bookkeeping. */
-const actions: ReadonlyMap<string, { readonly does: string; readonly becauseDecided?: true }> =
-  new Map([
-    // The reason for these effects is the decision, which the feed has just shown.
-    ['addLearner', { does: 'asks to join as a learner', becauseDecided: true }],
-    ['replaceMember', { does: 'asks to replace its dead member', becauseDecided: true }],
-    ['launchEtcd', { does: 'starts etcd', becauseDecided: true }],
-    ['changeMembership', { does: 'changes the member list' }],
-    ['moveDataAside', { does: 'moves its old data aside' }],
-  ]);
+const effectDescriptions: ReadonlyMap<
+  string,
+  { readonly does: string; readonly becauseDecided?: true }
+> = new Map([
+  // The reason for these effects is the decision, which the feed has just shown.
+  ['addLearner', { does: 'asks to join as a learner', becauseDecided: true }],
+  ['replaceMember', { does: 'asks to replace its dead member', becauseDecided: true }],
+  ['launchEtcd', { does: 'starts etcd', becauseDecided: true }],
+  ['changeMembership', { does: 'changes the member list' }],
+  ['moveDataAside', { does: 'moves its old data aside' }],
+]);
 
 /** Turns a line of e2d's log into text that follows the node's name. Null if it is not shown. */
-export function fromLog(text: string): string | null {
+export function describeLogLine(text: string): string | null {
   const entry = parse(text);
   if (entry === null) return null;
   const { msg, rule, decision, path, effect, reason, outcome } = entry;
   if (decision !== undefined) {
     const verb = decision === 'act' ? `decides to ${path ?? 'continue'}` : 'waits';
-    return `${verb}: ${lowered(msg)}${ruleSuffix(rule)}`;
+    return `${verb}: ${toClause(msg)}${ruleSuffix(rule)}`;
   }
   if (outcome?.refusal !== undefined) {
     return `is blocked: ${outcome.refusal.sentence}${ruleSuffix(outcome.refusal.rule)}`;
   }
   if (effect !== undefined && reason !== undefined) {
-    const action = actions.get(effect);
+    const action = effectDescriptions.get(effect);
     if (action === undefined) return null;
-    const because = action.becauseDecided ? '' : `: ${lowered(reason)}`;
+    const because = action.becauseDecided ? '' : `: ${toClause(reason)}`;
     return `${action.does}${because}${ruleSuffix(rule)}`;
   }
   // The playground gets cluster events from the status reports instead.
   if (entry.news !== undefined) return null;
   const isExit = entry.kind !== undefined && entry.level === 'warn';
-  return isExit || entry.level === 'error' || entry.level === 'fatal' ? lowered(msg) : null;
+  return isExit || entry.level === 'error' || entry.level === 'fatal' ? toClause(msg) : null;
 }
 
-function parse(text: string): z.infer<typeof line> | null {
-  return line.safeParse(jsonOrNull(text)).data ?? null;
+function parse(text: string): z.infer<typeof logLineSchema> | null {
+  return logLineSchema.safeParse(jsonOrNull(text)).data ?? null;
 }
 
 function ruleSuffix(rule: string | null | undefined): string {
@@ -63,7 +65,7 @@ function ruleSuffix(rule: string | null | undefined): string {
 }
 
 /** Removes the full stop and lowercases the first letter, so that the text can follow a colon. */
-function lowered(sentence: string): string {
-  const bare = sentence.replace(/\.$/, '');
+function toClause(message: string): string {
+  const bare = message.replace(/\.$/, '');
   return /^[A-Z][a-z ]/.test(bare) ? bare.charAt(0).toLowerCase() + bare.slice(1) : bare;
 }

@@ -7,7 +7,7 @@ import { E2dError } from '../errors/e2d-error.ts';
 import { signal } from './processes.ts';
 
 /** A node's address in the namespace network, and how to reach it from outside. */
-export interface IsolatedPlace {
+export interface IsolatedNode {
   readonly host: string;
   /** The prefix that runs a command in the node's namespace. */
   readonly commandPrefix: readonly string[];
@@ -23,7 +23,7 @@ export interface NetworkOptions {
   readonly id?: string;
 }
 
-const namespaceFolder = '/run/netns';
+const namespaceDirectory = '/run/netns';
 
 /** Returns why this machine cannot partition nodes and how to fix that, or null if it can. */
 export function partitionBlocker(): string | null {
@@ -37,9 +37,9 @@ export function partitionBlocker(): string | null {
     return 'Network partitions require the ip command. Install iproute2.';
   }
   const name = `e2d-${randomBytes(3).toString('hex')}-probe`;
-  const made = spawnSync('ip', ['netns', 'add', name], { stdio: 'ignore' }).status === 0;
+  const isCreated = spawnSync('ip', ['netns', 'add', name], { stdio: 'ignore' }).status === 0;
   spawnSync('ip', ['netns', 'delete', name], { stdio: 'ignore' });
-  return made
+  return isCreated
     ? null
     : 'Network partitions require network namespaces, which cannot be created here. Run the ' +
         'playground outside the container, or in a privileged one.';
@@ -54,7 +54,7 @@ export function removeNamespaces(id: string): void {
 
 function namespacesOf(id: string): string[] {
   try {
-    return readdirSync(namespaceFolder).filter((name) => name.startsWith(`${id}-`));
+    return readdirSync(namespaceDirectory).filter((name) => name.startsWith(`${id}-`));
   } catch {
     return [];
   }
@@ -66,21 +66,21 @@ function namespacesOf(id: string): string[] {
  * partitions do not affect. Needs root and `ip` from iproute2.
  */
 export class IsolatedNetwork {
-  readonly places: IsolatedPlace[] = [];
+  readonly places: IsolatedNode[] = [];
   readonly #id: string;
   readonly #relays: ChildProcess[] = [];
   readonly #servers: Server[] = [];
-  readonly #destroyNow = (): void => this.#removeAll();
+  readonly #onExit = (): void => this.#removeAll();
 
   private constructor(id: string) {
     this.#id = id;
-    process.on('exit', this.#destroyNow);
+    process.on('exit', this.#onExit);
   }
 
   /** Throws `E2D_NOT_AVAILABLE` if this machine cannot create such a network. */
   static async create(options: NetworkOptions): Promise<IsolatedNetwork> {
-    const obstacle = partitionBlocker();
-    if (obstacle !== null) throw new E2dError(obstacle, { code: 'E2D_NOT_AVAILABLE' });
+    const blocker = partitionBlocker();
+    if (blocker !== null) throw new E2dError(blocker, { code: 'E2D_NOT_AVAILABLE' });
     const { size, folder, id = `e2d-${randomBytes(3).toString('hex')}` } = options;
     const network = new IsolatedNetwork(id);
     try {
@@ -108,7 +108,7 @@ export class IsolatedNetwork {
   destroy(): void {
     this.#removeAll();
     for (const server of this.#servers) server.close();
-    process.off('exit', this.#destroyNow);
+    process.off('exit', this.#onExit);
   }
 
   get #hub(): string {
@@ -133,7 +133,7 @@ export class IsolatedNetwork {
     ip('-n', namespace, 'link', 'set', 'eth0', 'up');
     const commandPrefix = ['ip', 'netns', 'exec', namespace];
     this.#relays.push(startRelay(commandPrefix, socket, host));
-    const server = await listenFor(socket);
+    const server = await listenTcpToSocket(socket);
     this.#servers.push(server);
     this.places.push({ host, commandPrefix, reachableAt: addressOf(server) });
   }
@@ -163,12 +163,12 @@ function startRelay(prefix: readonly string[], socket: string, host: string): Ch
   return spawn(argv[0] ?? '', argv.slice(1), { stdio: 'ignore' });
 }
 
-async function listenFor(socket: string): Promise<Server> {
-  const server = createServer((near) => {
+async function listenTcpToSocket(socket: string): Promise<Server> {
+  const server = createServer((clientSocket) => {
     const far = connect(socket);
-    near.pipe(far).pipe(near);
-    near.on('error', () => far.destroy());
-    far.on('error', () => near.destroy());
+    clientSocket.pipe(far).pipe(clientSocket);
+    clientSocket.on('error', () => far.destroy());
+    far.on('error', () => clientSocket.destroy());
   });
   await new Promise<void>((listening, failed) => {
     server.on('error', failed);

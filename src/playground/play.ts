@@ -2,9 +2,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { ReadStream, WriteStream } from 'node:tty';
 import { anySignal } from '../clock/deadline.ts';
 import { Screen } from '../terminal/screen.ts';
-import { act } from './actions.ts';
+import { performAction } from './actions.ts';
 import type { FeedLine } from './feed.ts';
-import { type Key, keysOf } from './keys.ts';
+import { type Key, parseKeys } from './keys.ts';
 import type { Playground } from './playground.ts';
 import { renderPlayground, type Size } from './render.ts';
 import { viewOf } from './view-of.ts';
@@ -21,11 +21,11 @@ export interface PlayOptions {
   readonly colour: boolean;
 }
 
-const hungUp = 'SIGHUP';
-const drawEveryMs = 100;
-const rateEveryMs = 1_000;
-const feedKept = 200;
-const ratesKept = 60;
+const hangUpSignal = 'SIGHUP';
+const drawIntervalMs = 100;
+const rateIntervalMs = 1_000;
+const maxFeedLines = 200;
+const maxRateSamples = 60;
 
 /**
  * Shows a live cluster and handles keys until `q` or the signal, then cleans up. Resolves to false
@@ -35,22 +35,22 @@ export async function play(options: PlayOptions): Promise<boolean> {
   const feed: FeedLine[] = [];
   const playground = await options.start((line) => {
     feed.push(line);
-    feed.splice(0, feed.length - feedKept);
+    feed.splice(0, feed.length - maxFeedLines);
   });
   const screen = new Screen(options.output);
-  const giveBack = () => screen.close();
-  process.on('exit', giveBack);
+  const restoreTerminal = () => screen.close();
+  process.on('exit', restoreTerminal);
   try {
-    const end = await new Play(playground, screen, feed).run(options);
-    if (end === hungUp) screen.abandon();
+    const end = await new InteractiveSession(playground, screen, feed).run(options);
+    if (end === hangUpSignal) screen.abandon();
     else {
       screen.close();
       options.output.write(`${exitMessage(playground)}\n`);
     }
-    return end !== hungUp;
+    return end !== hangUpSignal;
   } finally {
     screen.close();
-    process.off('exit', giveBack);
+    process.off('exit', restoreTerminal);
     await playground.destroy();
   }
 }
@@ -61,7 +61,7 @@ function exitMessage({ keptIn }: Playground): string {
     : `Stopping all playground processes. The data is kept in ${keptIn}.`;
 }
 
-class Play {
+class InteractiveSession {
   readonly #playground: Playground;
   readonly #screen: Screen;
   readonly #feed: readonly FeedLine[];
@@ -69,7 +69,7 @@ class Play {
   readonly #quit = new AbortController();
   #selected = 0;
   #showsHelp = false;
-  #shape = '';
+  #lastSize = '';
   #actions: Promise<void> = Promise.resolve();
 
   constructor(playground: Playground, screen: Screen, feed: readonly FeedLine[]) {
@@ -82,11 +82,11 @@ class Play {
   async run({ input, output, signal, size, colour }: PlayOptions): Promise<unknown> {
     const ended = anySignal([signal, this.#quit.signal]);
     const onInput = (chunk: Buffer | string) => {
-      for (const key of keysOf(String(chunk))) this.#press(key);
+      for (const key of parseKeys(String(chunk))) this.#onKey(key);
     };
-    const rates = setInterval(() => this.#noteRate(), rateEveryMs);
+    const rates = setInterval(() => this.#recordRate(), rateIntervalMs);
     // Treat the end of a stream, or any error on it, as a closed terminal.
-    const onEnd = () => this.#quit.abort(hungUp);
+    const onEnd = () => this.#quit.abort(hangUpSignal);
     input.setRawMode(true);
     input.on('data', onInput).on('end', onEnd).on('error', onEnd).resume();
     output.on('error', onEnd);
@@ -95,12 +95,12 @@ class Play {
     try {
       while (!ended.aborted) {
         this.#draw({ ...size(), colour });
-        await pause(drawEveryMs, null, { signal: ended }).catch(() => undefined);
+        await pause(drawIntervalMs, null, { signal: ended }).catch(() => undefined);
       }
     } finally {
       clearInterval(rates);
       input.off('data', onInput).off('end', onEnd).off('error', onEnd).pause();
-      if (ended.reason !== hungUp) input.setRawMode(false);
+      if (ended.reason !== hangUpSignal) input.setRawMode(false);
     }
     await this.#actions;
     return ended.reason;
@@ -123,24 +123,24 @@ class Play {
       rates: this.#rates,
       showsHelp: this.#showsHelp,
     });
-    const shape = `${size.columns}x${size.rows}`;
-    if (shape !== this.#shape) this.#screen.clear();
-    this.#shape = shape;
+    const sizeKey = `${size.columns}x${size.rows}`;
+    if (sizeKey !== this.#lastSize) this.#screen.clear();
+    this.#lastSize = sizeKey;
     this.#screen.draw(renderPlayground(view, size));
   }
 
-  #noteRate(): void {
+  #recordRate(): void {
     this.#rates.push(this.#playground.writer.figures().perSecond);
-    this.#rates.splice(0, this.#rates.length - ratesKept);
+    this.#rates.splice(0, this.#rates.length - maxRateSamples);
   }
 
-  #press(key: Key): void {
+  #onKey(key: Key): void {
     if (key.kind === 'quit') this.#quit.abort('quit');
     else if (this.#showsHelp) this.#showsHelp = false;
-    else this.#obey(key);
+    else this.#applyKey(key);
   }
 
-  #obey(key: Key): void {
+  #applyKey(key: Key): void {
     const { nodes } = this.#playground;
     if (key.kind === 'help') this.#showsHelp = true;
     if (key.kind === 'select' && key.index < nodes.length) this.#selected = key.index;
@@ -150,6 +150,6 @@ class Play {
     const node = nodes[this.#selected];
     if (key.kind !== 'hurt' || node === undefined) return;
     // Run actions in sequence, because a wipe must finish before the same node is started.
-    this.#actions = this.#actions.then(() => act(this.#playground, node, key.action));
+    this.#actions = this.#actions.then(() => performAction(this.#playground, node, key.action));
   }
 }

@@ -31,7 +31,7 @@ export interface Processes {
   readonly paused: boolean;
 }
 
-const lastLinesKept = 30;
+const maxLogLines = 30;
 
 /** One machine of the playground: an address, a disk, an e2d process and the etcd it started. */
 export class PlaygroundNode {
@@ -77,8 +77,8 @@ export class PlaygroundNode {
       env: { ...environment, STATE_DIRECTORY: join(folder, 'machine') },
       detached: true,
     });
-    child.on('error', (error) => this.#tell(error.message));
-    createInterface({ input: child.stderr }).on('line', (line) => this.#tell(line));
+    child.on('error', (error) => this.#recordLogLine(error.message));
+    createInterface({ input: child.stderr }).on('line', (line) => this.#recordLogLine(line));
     this.#e2d = child;
   }
 
@@ -133,9 +133,9 @@ export class PlaygroundNode {
     return this.#e2dPid === null ? etcd : [this.#e2dPid, ...etcd];
   }
 
-  #tell(line: string): void {
+  #recordLogLine(line: string): void {
     this.lastLines.push(line);
-    this.lastLines.splice(0, this.lastLines.length - lastLinesKept);
+    this.lastLines.splice(0, this.lastLines.length - maxLogLines);
     this.#options.onLine(line);
   }
 

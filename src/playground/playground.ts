@@ -6,7 +6,7 @@ import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { ClientProxy } from './client-door.ts';
 import type { FeedLine } from './feed.ts';
 import { KeptDirectory } from './kept-folder.ts';
-import { fromLog } from './log-news.ts';
+import { describeLogLine } from './log-news.ts';
 import { type Listeners, loopbackListeners } from './loopback.ts';
 import { IsolatedNetwork, partitionBlocker } from './network.ts';
 import { PlaygroundNode } from './playground-node.ts';
@@ -32,15 +32,15 @@ export interface PlaygroundOptions {
  * Short timeouts let the user see a removal within a minute. The high removal limit keeps a long
  * session from hitting the limit that protects real clusters.
  */
-const playFlags = [
+const nodeFlags = [
   ...['--health-check-timeout', '10s', '--health-check-interval', '1s'],
   ...['--max-removals-per-hour', '1000'],
 ];
 const portsInNamespace = { clientPort: 2379, peerPort: 2380, gossipPort: 7980 };
-const lookEveryMs = 300;
-const answerWithinMs = 1_000;
+const pollIntervalMs = 300;
+const requestTimeoutMs = 1_000;
 
-interface Places {
+interface Resources {
   readonly sandbox: Sandbox | KeptDirectory;
   readonly network: IsolatedNetwork | null;
   readonly listeners: readonly Listeners[];
@@ -57,19 +57,22 @@ export class Playground {
   readonly obstacle: string | null;
   readonly #options: PlaygroundOptions;
   readonly #sandbox: Sandbox | KeptDirectory;
-  readonly #door: ClientProxy;
+  readonly #proxy: ClientProxy;
   readonly #network: IsolatedNetwork | null;
   readonly #endpoints = createEndpointPool();
   readonly #reports = new Map<PlaygroundNode, StatusReport>();
   readonly #startedMs = performance.now();
   readonly #stop = new AbortController();
-  readonly #looking: Promise<unknown>;
+  readonly #polling: Promise<unknown>;
 
-  private constructor(options: PlaygroundOptions, { sandbox, network, listeners, door }: Places) {
+  private constructor(
+    options: PlaygroundOptions,
+    { sandbox, network, listeners, door }: Resources,
+  ) {
     this.#options = options;
     this.#sandbox = sandbox;
     this.#network = network;
-    this.#door = door;
+    this.#proxy = door;
     this.obstacle =
       network !== null
         ? null
@@ -77,13 +80,13 @@ export class Playground {
           ? partitionBlocker()
           : keptClusterPartitionMessage;
     for (const [index, one] of listeners.entries()) {
-      this.nodes.push(this.#nodeAt(one, index, listeners));
+      this.nodes.push(this.#createNode(one, index, listeners));
     }
     this.writer = new Writer(
       this.nodes.map(({ url }) => url),
       this.#endpoints,
     );
-    this.#looking = Promise.all(this.nodes.map((node) => this.#look(node)));
+    this.#polling = Promise.all(this.nodes.map((node) => this.#pollStatus(node)));
   }
 
   /** Creates the directories and, if possible, the isolated network. Then starts every e2d. */
@@ -130,7 +133,7 @@ export class Playground {
 
   /** The address for the user's own client. */
   get clientAddress(): string {
-    return this.#door.address;
+    return this.#proxy.address;
   }
 
   /** Returns a node's latest report, or null while it does not answer. */
@@ -156,18 +159,18 @@ export class Playground {
 
   /** Returns the node that claims to be leader with the highest term, or null if none does. */
   async leaderAmong(nodes: readonly PlaygroundNode[]): Promise<PlaygroundNode | null> {
-    const own = await Promise.all(
+    const leaderClaims = await Promise.all(
       nodes.map(async (node) => {
         const status = await this.#endpoints
           .at(node.url)
-          .status({ timeoutMs: answerWithinMs })
+          .status({ timeoutMs: requestTimeoutMs })
           .catch(() => null);
-        const leads = status !== null && status.leaderId === status.memberId;
-        return leads ? { node, term: status.raftTerm } : null;
+        const isLeader = status !== null && status.leaderId === status.memberId;
+        return isLeader ? { node, term: status.raftTerm } : null;
       }),
     );
     // A partitioned or paused leader may not know yet that it was replaced.
-    const leaders = own.filter((one) => one !== null).sort((a, b) => b.term - a.term);
+    const leaders = leaderClaims.filter((one) => one !== null).sort((a, b) => b.term - a.term);
     return leaders[0]?.node ?? null;
   }
 
@@ -179,16 +182,16 @@ export class Playground {
     const lists = await Promise.all(this.nodes.map((node) => this.#membersSeenBy(node)));
     const [first] = lists;
     const names = this.nodes.map(({ name }) => name).join();
-    const isWell = lists.every((members) => {
+    const isHealthy = lists.every((members) => {
       const sameIds = members?.map(({ id }) => id).join() === first?.map(({ id }) => id).join();
       return sameIds && members?.map(({ name }) => name).join() === names;
     });
-    return isWell && first !== undefined ? first : null;
+    return isHealthy && first !== undefined ? first : null;
   }
 
   /** Checks whether a node accepts a write right now. */
   async takesWrites(node: PlaygroundNode): Promise<boolean> {
-    const options = { timeoutMs: answerWithinMs };
+    const options = { timeoutMs: requestTimeoutMs };
     const put = this.#endpoints.at(node.url).put('/playground-probe', node.name, options);
     return put.then(
       () => true,
@@ -199,9 +202,9 @@ export class Playground {
   /** Kills every process, and removes the directory and the network. */
   async destroy(): Promise<void> {
     this.#stop.abort();
-    await Promise.all([this.writer.stop(), this.#looking]);
+    await Promise.all([this.writer.stop(), this.#polling]);
     this.#endpoints.close();
-    this.#door.close();
+    this.#proxy.close();
     await this.#sandbox.remove();
     this.#network?.destroy();
   }
@@ -220,44 +223,46 @@ export class Playground {
     if (report === null || !/standing\.voting/.test(report.node.state)) return null;
     const list = await this.#endpoints
       .at(node.url)
-      .memberList({ timeoutMs: answerWithinMs })
+      .memberList({ timeoutMs: requestTimeoutMs })
       .catch(() => null);
     if (list === null || list.members.some(({ learner }) => learner)) return null;
     return [...list.members].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  async #look(node: PlaygroundNode): Promise<void> {
+  async #pollStatus(node: PlaygroundNode): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
       const before = this.reportOf(node);
-      const report = await this.#options.askStatus(node.stateDir, answerWithinMs).catch(() => null);
+      const report = await this.#options
+        .askStatus(node.stateDir, requestTimeoutMs)
+        .catch(() => null);
       if (signal.aborted) return;
       if (report === null) this.#reports.delete(node);
       else this.#reports.set(node, report);
       for (const text of eventsBetween(before, report)) this.tell(node.name, text);
-      await pause(lookEveryMs, null, { signal }).catch(() => undefined);
+      await pause(pollIntervalMs, null, { signal }).catch(() => undefined);
     }
   }
 
-  #nodeAt(listeners: Listeners, index: number, all: readonly Listeners[]): PlaygroundNode {
+  #createNode(listeners: Listeners, index: number, all: readonly Listeners[]): PlaygroundNode {
     const { program, environment, size, etcdBinDir } = this.#options;
     const name = `n${index + 1}`;
-    const place = this.#network?.places[index];
+    const isolatedNode = this.#network?.places[index];
     const seeds = all.map(({ host, gossipPort }) => `${host}:${gossipPort}`).join(',');
     return new PlaygroundNode({
       name,
       folder: join(this.#sandbox.folder, name),
       listeners,
-      commandPrefix: place?.commandPrefix ?? [],
-      reachableAt: place?.reachableAt ?? `${listeners.host}:${listeners.clientPort}`,
+      commandPrefix: isolatedNode?.commandPrefix ?? [],
+      reachableAt: isolatedNode?.reachableAt ?? `${listeners.host}:${listeners.clientPort}`,
       program,
       flags: [
-        ...['-n', String(size), '--etcd-bin-dir', etcdBinDir, ...playFlags],
+        ...['-n', String(size), '--etcd-bin-dir', etcdBinDir, ...nodeFlags],
         ...(size === 1 ? [] : ['--bootstrap-addrs', seeds]),
       ],
       environment,
       onLine: (line) => {
-        const text = fromLog(line);
+        const text = describeLogLine(line);
         if (text !== null) this.tell(name, text);
       },
     });

@@ -33,12 +33,12 @@ export function signal(pid: number, name: NodeJS.Signals): void {
 }
 
 /** Sends SIGKILL and waits for the process to exit. Throws if it does not. */
-export async function killAndWait(pid: number, withinMs = 10_000): Promise<void> {
+export async function killAndWait(pid: number, timeoutMs = 10_000): Promise<void> {
   const startedMs = performance.now();
   signal(pid, 'SIGKILL');
   while (isRunning(pid)) {
-    if (performance.now() - startedMs > withinMs) {
-      throw new Error(`process ${pid} did not exit within ${withinMs / 1000} s of SIGKILL`);
+    if (performance.now() - startedMs > timeoutMs) {
+      throw new Error(`process ${pid} did not exit within ${timeoutMs / 1000} s of SIGKILL`);
     }
     await pause(5);
   }
@@ -48,30 +48,30 @@ export async function killAndWait(pid: number, withinMs = 10_000): Promise<void>
  * Returns the pids of other processes whose arguments contain a path under `folder`. If `program`
  * is given, only its processes count.
  */
-export function processesIn(folder: string, program?: string): number[] {
+export function processesIn(directory: string, binaryName?: string): number[] {
   return readdirSync('/proc')
     .map(Number)
     .filter((pid) => Number.isInteger(pid) && pid !== process.pid)
     .filter((pid) => {
       const argv = argumentsOf(pid);
       return (
-        (program === undefined || basename(argv[0] ?? '') === program) &&
-        argv.some((argument) => argument.includes(`${folder}/`)) &&
+        (binaryName === undefined || basename(argv[0] ?? '') === binaryName) &&
+        argv.some((argument) => argument.includes(`${directory}/`)) &&
         isRunning(pid)
       );
     });
 }
 
 /**
- * Kills every process of `folder`, and waits up to `withinMs` for them to exit. It rescans, because
+ * Kills every process of `folder`, and waits up to `timeoutMs` for them to exit. It rescans, because
  * one process may start another meanwhile. Returns the pids that are still running.
  */
-export function killAllIn(folder: string, withinMs = 5_000): number[] {
+export function killAllIn(directory: string, timeoutMs = 5_000): number[] {
   const startedMs = performance.now();
   for (;;) {
-    const left = processesIn(folder);
-    if (left.length === 0 || performance.now() - startedMs > withinMs) return left;
-    for (const pid of left) signal(pid, 'SIGKILL');
+    const remaining = processesIn(directory);
+    if (remaining.length === 0 || performance.now() - startedMs > timeoutMs) return remaining;
+    for (const pid of remaining) signal(pid, 'SIGKILL');
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
   }
 }

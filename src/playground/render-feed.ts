@@ -1,25 +1,25 @@
-import { clockOf, type FeedLine } from './feed.ts';
-import { type Line, piece, wrap } from './styled-text.ts';
+import { type FeedLine, formatElapsed } from './feed.ts';
+import { type Line, span, wrap } from './styled-text.ts';
 
 /** The latest events that fit into `room` lines, oldest first; long ones take several lines. */
-export function feedLines(feed: readonly FeedLine[], columns: number, room: number): Line[] {
+export function feedLines(feed: readonly FeedLine[], columns: number, maxLines: number): Line[] {
   const lines: Line[] = [];
   for (const event of [...feed].reverse()) {
     const block = eventLines(event, columns);
-    if (lines.length + block.length > room) break;
+    if (lines.length + block.length > maxLines) break;
     lines.unshift(...block);
   }
   return lines;
 }
 
 function eventLines({ atMs, who, text }: FeedLine, columns: number): Line[] {
-  const [time, name] = [`${clockOf(atMs).padStart(5)} `, `${who.padEnd(3)} `];
+  const [time, name] = [`${formatElapsed(atMs).padStart(5)} `, `${who.padEnd(3)} `];
   const indent = ' '.repeat(time.length + name.length);
   const tone = who === 'you' ? 'chosen' : 'plain';
   return wrap(text, Math.max(10, columns - indent.length)).map(
     (part, index): Line =>
       index === 0
-        ? [piece(time, 'faint'), piece(name, tone), piece(part, tone)]
-        : [piece(indent), piece(part, tone)],
+        ? [span(time, 'faint'), span(name, tone), span(part, tone)]
+        : [span(indent), span(part, tone)],
   );
 }

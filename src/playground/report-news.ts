@@ -4,53 +4,55 @@ import type { MemberReport, StatusReport } from '../../machines/status-report.ts
 export function eventsBetween(before: StatusReport | null, after: StatusReport | null): string[] {
   if (before === null || after === null) return [];
   return [
-    ...quorumNews(before, after),
-    ...leaderNews(before, after),
-    ...standingNews(before, after),
-    ...(after.leader === after.node.name ? memberNews(before.members, after.members) : []),
+    ...quorumEvents(before, after),
+    ...leaderEvents(before, after),
+    ...voterEvents(before, after),
+    ...(after.leader === after.node.name ? memberEvents(before.members, after.members) : []),
   ];
 }
 
-function quorumNews(before: StatusReport, after: StatusReport): string[] {
+function quorumEvents(before: StatusReport, after: StatusReport): string[] {
   if (before.quorum.state === after.quorum.state || after.quorum.state === 'unknown') return [];
   if (after.quorum.state === 'held') return before.quorum.state === 'lost' ? ['has quorum'] : [];
   return [before.quorum.state === 'held' ? 'has lost quorum' : 'is waiting for quorum'];
 }
 
 /** Only the leader reports this, because the other nodes would repeat it. */
-function leaderNews(before: StatusReport, after: StatusReport): string[] {
+function leaderEvents(before: StatusReport, after: StatusReport): string[] {
   const { name } = after.node;
   return after.leader === name && before.leader !== name ? ['is now the leader'] : [];
 }
 
-function standingNews(before: StatusReport, after: StatusReport): string[] {
-  const [was, is] = [before.node.state, after.node.state].map((state) =>
+function voterEvents(before: StatusReport, after: StatusReport): string[] {
+  const [wasVoter, isVoter] = [before.node.state, after.node.state].map((state) =>
     /standing\.voting/.test(state),
   );
-  return is === true && was === false ? ['is a healthy voter'] : [];
+  return isVoter === true && wasVoter === false ? ['is a healthy voter'] : [];
 }
 
 /** Only the leader reports this, because its member list is always current. */
-function memberNews(before: readonly MemberReport[], after: readonly MemberReport[]): string[] {
+function memberEvents(before: readonly MemberReport[], after: readonly MemberReport[]): string[] {
   if (before.length === 0 || after.length === 0) return [];
-  const had = new Map(before.map((member) => [member.id, member]));
-  const has = new Set(after.map(({ id }) => id));
+  const previousById = new Map(before.map((member) => [member.id, member]));
+  const currentIds = new Set(after.map(({ id }) => id));
   return [
     ...before
-      .filter(({ id }) => !has.has(id))
-      .map((one) => `reports that ${called(one)} was removed`),
+      .filter(({ id }) => !currentIds.has(id))
+      .map((one) => `reports that ${memberLabel(one)} was removed`),
     ...after.flatMap((member) => {
-      const earlier = had.get(member.id);
+      const earlier = previousById.get(member.id);
       if (earlier === undefined) {
-        return [`reports that ${called(member)} was added${member.learner ? ' as a learner' : ''}`];
+        return [
+          `reports that ${memberLabel(member)} was added${member.learner ? ' as a learner' : ''}`,
+        ];
       }
       if (earlier.learner && !member.learner)
-        return [`reports that ${called(member)} was promoted to voter`];
+        return [`reports that ${memberLabel(member)} was promoted to voter`];
       return [];
     }),
   ];
 }
 
-function called({ name, id }: MemberReport): string {
+function memberLabel({ name, id }: MemberReport): string {
   return name === '' ? `the new member ${id}` : `member ${name}`;
 }

@@ -10,7 +10,7 @@ const ownerPattern = /^e2d-playground-((\d+)-(\d+)-(\d+))-\w+$/;
 
 /** The longest socket path below the directory, in bytes: `/n5/data/e2d/e2d.sock`. */
 const socketTailBytes = 22;
-const longestSocketPath = 107;
+const maxSocketPathBytes = 107;
 
 /**
  * A playground's temporary directory. Its name identifies the owning process (pid namespace, pid,
@@ -20,16 +20,16 @@ export class Sandbox {
   readonly folder: string;
   /** The prefix of the names of its network namespaces. */
   readonly networkId: string;
-  readonly #removeNow = (): void => this.remove();
+  readonly #onExit = (): void => this.remove();
 
   /** Throws `E2D_PLAYGROUND_FOLDER`. */
   constructor() {
     const owner = `${pidNamespace()}-${process.pid}-${startTimeOf(process.pid) ?? '0'}`;
     const start = join(tmpdir(), `${prefix}${owner}-`);
-    refuseLongPath(`${start}123456`);
+    assertShortPath(`${start}123456`);
     this.folder = mkdtempSync(start);
     this.networkId = networkIdOf(owner);
-    process.on('exit', this.#removeNow);
+    process.on('exit', this.#onExit);
   }
 
   /**
@@ -37,14 +37,14 @@ export class Sandbox {
    * happens when this process exits.
    */
   remove(): void {
-    process.off('exit', this.#removeNow);
-    clear(this.folder, this.networkId);
+    process.off('exit', this.#onExit);
+    removeSandbox(this.folder, this.networkId);
   }
 }
 
 /** Throws `E2D_PLAYGROUND_FOLDER` if the path is too long for Unix sockets below it. */
-export function refuseLongPath(folder: string): void {
-  if (Buffer.byteLength(folder) + socketTailBytes <= longestSocketPath) return;
+export function assertShortPath(folder: string): void {
+  if (Buffer.byteLength(folder) + socketTailBytes <= maxSocketPathBytes) return;
   throw new E2dError(`The path ${folder} is too long for a playground.`, {
     code: 'E2D_PLAYGROUND_FOLDER',
     remedy:
@@ -53,21 +53,21 @@ export function refuseLongPath(folder: string): void {
 }
 
 /** Removes the leftovers of killed playgrounds, and returns their directories. */
-export function clearLeftovers(): string[] {
-  const here = pidNamespace();
+export function removeStaleSandboxes(): string[] {
+  const ownNamespace = pidNamespace();
   return readdirSync(tmpdir()).flatMap((name) => {
     const [, owner = '', namespace, pid, startTime] = ownerPattern.exec(name) ?? [];
     const folder = join(tmpdir(), name);
     // It is impossible to tell whether an owner in another pid namespace, or of another user,
     // exited.
-    if (namespace !== here || !isOurs(folder)) return [];
+    if (namespace !== ownNamespace || !isOwnedByUser(folder)) return [];
     if (startTimeOf(Number(pid)) === startTime) return [];
-    clear(folder, networkIdOf(owner));
+    removeSandbox(folder, networkIdOf(owner));
     return [folder];
   });
 }
 
-function clear(folder: string, networkId: string): void {
+function removeSandbox(folder: string, networkId: string): void {
   killAllIn(folder);
   removeNamespaces(networkId);
   rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
@@ -82,7 +82,7 @@ function pidNamespace(): string {
   return readlinkSync('/proc/self/ns/pid').replace(/\D/g, '');
 }
 
-function isOurs(folder: string): boolean {
+function isOwnedByUser(folder: string): boolean {
   try {
     return statSync(folder).uid === process.getuid?.();
   } catch {

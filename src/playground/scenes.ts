@@ -1,13 +1,13 @@
 import type { Member } from '../../machines/facts.ts';
 import type { Playground } from './playground.ts';
 import type { PlaygroundNode } from './playground-node.ts';
-import { type Step, StoryFailed, until } from './story.ts';
+import { pollUntil, type Step, StoryFailed } from './story.ts';
 
 /** Steps that stories share. */
 
-const healthyWithinMs = 60_000;
-const leaderWithinMs = 20_000;
-const writesWithinMs = 20_000;
+const healthyTimeoutMs = 60_000;
+const leaderTimeoutMs = 20_000;
+const writesTimeoutMs = 20_000;
 
 /** The first step of every story. */
 export function formCluster(playground: Playground, step: Step): Promise<readonly Member[]> {
@@ -16,12 +16,12 @@ export function formCluster(playground: Playground, step: Step): Promise<readonl
     does: `Start ${nodes.length} empty nodes on this machine`,
     expects: `one cluster of ${nodes.length} voters within 60 s`,
     act: async () => {
-      const members = await allHealthy(playground);
+      const members = await waitUntilHealthy(playground);
       writer.start();
-      await moreWrites(playground, 20);
+      await waitForWrites(playground, 20);
       return members;
     },
-    found: (members) => `members ${shown(members)}, and writes are acknowledged`,
+    found: (members) => `members ${formatMembers(members)}, and writes are acknowledged`,
   });
 }
 
@@ -36,11 +36,11 @@ export async function recoverAndCheck(
     expects: 'a healthy cluster of all nodes within 60 s',
     act: async () => {
       await act();
-      const healthy = await allHealthy(playground);
-      await moreWrites(playground, 20);
+      const healthy = await waitUntilHealthy(playground);
+      await waitForWrites(playground, 20);
       return healthy;
     },
-    found: (healthy) => `members ${shown(healthy)}`,
+    found: (healthy) => `members ${formatMembers(healthy)}`,
   });
   await checkWrites(playground, step);
   return members;
@@ -51,29 +51,29 @@ export async function leaderAndFollowers(playground: Playground): Promise<{
   readonly leader: PlaygroundNode;
   readonly others: readonly PlaygroundNode[];
 }> {
-  const leader = await until(() => playground.leaderAmong(playground.nodes), {
+  const leader = await pollUntil(() => playground.leaderAmong(playground.nodes), {
     signal: playground.signal,
-    withinMs: leaderWithinMs,
+    withinMs: leaderTimeoutMs,
     otherwise: 'no leader was elected',
   });
   return { leader, others: playground.nodes.filter((node) => node !== leader) };
 }
 
 /** Waits until one of `nodes` is leader and writes resume, and returns that node. */
-export async function newLeader(
+export async function waitForNewLeader(
   playground: Playground,
   nodes: readonly PlaygroundNode[],
 ): Promise<PlaygroundNode> {
-  const leader = await until(() => playground.leaderAmong(nodes), {
+  const leader = await pollUntil(() => playground.leaderAmong(nodes), {
     signal: playground.signal,
-    withinMs: leaderWithinMs,
+    withinMs: leaderTimeoutMs,
     otherwise: 'no new leader was elected',
   });
-  await moreWrites(playground, 20);
+  await waitForWrites(playground, 20);
   return leader;
 }
 
-export function ledBy(playground: Playground): (leader: PlaygroundNode) => string {
+export function describeFailover(playground: Playground): (leader: PlaygroundNode) => string {
   return ({ name }) => {
     const { longestGapMs } = playground.writer.figures();
     return (
@@ -84,25 +84,27 @@ export function ledBy(playground: Playground): (leader: PlaygroundNode) => strin
 }
 
 /** Throws `StoryFailed` unless these are the same members, by id. */
-export function expectSame(before: readonly Member[], after: readonly Member[]): void {
-  if (shown(before) === shown(after)) return;
-  throw new StoryFailed(`the members changed from ${shown(before)} to ${shown(after)}`);
+export function expectSameMembers(before: readonly Member[], after: readonly Member[]): void {
+  if (formatMembers(before) === formatMembers(after)) return;
+  throw new StoryFailed(
+    `the members changed from ${formatMembers(before)} to ${formatMembers(after)}`,
+  );
 }
 
-async function allHealthy(playground: Playground): Promise<readonly Member[]> {
-  return until(() => playground.healthyMembers(), {
+async function waitUntilHealthy(playground: Playground): Promise<readonly Member[]> {
+  return pollUntil(() => playground.healthyMembers(), {
     signal: playground.signal,
-    withinMs: healthyWithinMs,
+    withinMs: healthyTimeoutMs,
     otherwise: 'not all nodes became healthy voters',
   });
 }
 
-async function moreWrites(playground: Playground, count: number): Promise<void> {
+async function waitForWrites(playground: Playground, count: number): Promise<void> {
   const { writer } = playground;
   const goal = writer.figures().acknowledged + count;
-  await until(async () => (writer.figures().acknowledged >= goal ? true : null), {
+  await pollUntil(async () => (writer.figures().acknowledged >= goal ? true : null), {
     signal: playground.signal,
-    withinMs: writesWithinMs,
+    withinMs: writesTimeoutMs,
     otherwise: `fewer than ${count} writes were acknowledged`,
   });
 }
@@ -123,6 +125,6 @@ async function checkWrites({ writer }: Playground, step: Step): Promise<void> {
   });
 }
 
-function shown(members: readonly Member[]): string {
+function formatMembers(members: readonly Member[]): string {
   return members.map(({ name, id }) => `${name} (${id})`).join(', ');
 }

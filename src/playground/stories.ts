@@ -2,17 +2,17 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Playground } from './playground.ts';
 import type { PlaygroundNode } from './playground-node.ts';
 import {
-  expectSame,
+  describeFailover,
+  expectSameMembers,
   formCluster,
   leaderAndFollowers,
-  ledBy,
-  newLeader,
   recoverAndCheck,
+  waitForNewLeader,
 } from './scenes.ts';
 import { type Step, type Story, StoryFailed } from './story.ts';
 
 /** How long the leader is partitioned. It is shorter than the nodes' health check timeout. */
-const cutForMs = 4_000;
+const partitionMs = 4_000;
 
 const killLeader: Story = {
   name: 'kill-leader',
@@ -20,7 +20,7 @@ const killLeader: Story = {
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
-    await lead(playground, step, {
+    await expectFailover(playground, step, {
       does: `Kill e2d and etcd on the leader, ${leader.name}, with SIGKILL`,
       act: () => leader.powerOff(),
       others,
@@ -29,7 +29,7 @@ const killLeader: Story = {
       does: `Start ${leader.name} again`,
       act: async () => leader.start(),
     });
-    expectSame(before, after);
+    expectSameMembers(before, after);
   },
 };
 
@@ -40,7 +40,7 @@ const lostDisk: Story = {
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
-    await lead(playground, step, {
+    await expectFailover(playground, step, {
       does: `Power off the leader, ${leader.name}, and wipe its disk`,
       act: () => leader.loseDisk(),
       others,
@@ -77,7 +77,7 @@ const powerCycle: Story = {
         for (const node of nodes) node.start();
       },
     });
-    expectSame(before, after);
+    expectSameMembers(before, after);
   },
 };
 
@@ -87,7 +87,7 @@ const pauseStory: Story = {
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
-    await lead(playground, step, {
+    await expectFailover(playground, step, {
       does: `Pause e2d and etcd on the leader, ${leader.name}, with SIGSTOP`,
       act: async () => leader.pause(),
       others,
@@ -96,7 +96,7 @@ const pauseStory: Story = {
       does: `Resume ${leader.name} with SIGCONT`,
       act: async () => leader.resume(),
     });
-    expectSame(before, after);
+    expectSameMembers(before, after);
   },
 };
 
@@ -107,16 +107,16 @@ const partition: Story = {
   tell: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
-    await lead(playground, step, {
+    await expectFailover(playground, step, {
       does: `Disconnect the leader, ${leader.name}, from the network`,
       act: async () => playground.cut(leader),
       others,
     });
     await step({
-      does: `Write to ${leader.name} for ${cutForMs / 1000} s`,
+      does: `Write to ${leader.name} for ${partitionMs / 1000} s`,
       expects: 'all writes fail, because it has no quorum',
       act: async () => {
-        const untilMs = performance.now() + cutForMs;
+        const untilMs = performance.now() + partitionMs;
         while (performance.now() < untilMs) await expectNoWrites(playground, leader);
       },
       found: () => 'all writes failed',
@@ -125,7 +125,7 @@ const partition: Story = {
       does: `Reconnect ${leader.name}`,
       act: async () => playground.heal(leader),
     });
-    expectSame(before, after);
+    expectSameMembers(before, after);
   },
 };
 
@@ -133,24 +133,24 @@ const partition: Story = {
 export const stories: readonly Story[] = [killLeader, lostDisk, powerCycle, pauseStory, partition];
 
 /** Injects a fault into the leader, and expects another node to take over. */
-async function lead(
+async function expectFailover(
   playground: Playground,
   step: Step,
-  hurt: {
+  fault: {
     readonly does: string;
     readonly act: () => Promise<void>;
     readonly others: readonly PlaygroundNode[];
   },
 ): Promise<void> {
   await step({
-    does: hurt.does,
+    does: fault.does,
     expects: 'a new leader that accepts writes within 20 s',
     act: async () => {
-      playground.writer.forgetGaps();
-      await hurt.act();
-      return newLeader(playground, hurt.others);
+      playground.writer.resetLongestGap();
+      await fault.act();
+      return waitForNewLeader(playground, fault.others);
     },
-    found: ledBy(playground),
+    found: describeFailover(playground),
   });
 }
 

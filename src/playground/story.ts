@@ -33,7 +33,7 @@ export class StoryFailed extends Error {
   override readonly name = 'StoryFailed';
 }
 
-export interface UntilOptions {
+export interface PollOptions {
   /** Cancels the wait. */
   readonly signal: AbortSignal;
   readonly withinMs: number;
@@ -42,9 +42,9 @@ export interface UntilOptions {
 }
 
 /** Polls until `probe` returns a value. Throws `StoryFailed` on timeout. */
-export async function until<T>(
+export async function pollUntil<T>(
   probe: () => Promise<T | null>,
-  { signal, withinMs, otherwise }: UntilOptions,
+  { signal, withinMs, otherwise }: PollOptions,
 ): Promise<T> {
   const startedMs = performance.now();
   for (;;) {

@@ -3,15 +3,15 @@ import { styledLine } from '../terminal/styled-line.ts';
 /** The meaning of a piece of text, which decides how it looks. */
 export type Tone = 'plain' | 'title' | 'good' | 'bad' | 'warn' | 'faint' | 'chosen';
 
-export interface Piece {
+export interface TextSpan {
   readonly text: string;
   readonly tone: Tone;
 }
 
 /** A line of a screen, before it is cut to its width. */
-export type Line = readonly Piece[];
+export type Line = readonly TextSpan[];
 
-const codes: Readonly<Record<Tone, string>> = {
+const sgrCodes: Readonly<Record<Tone, string>> = {
   plain: '',
   title: '1',
   good: '32',
@@ -21,13 +21,13 @@ const codes: Readonly<Record<Tone, string>> = {
   chosen: '1;36',
 };
 
-export function piece(text: string, tone: Tone = 'plain'): Piece {
+export function span(text: string, tone: Tone = 'plain'): TextSpan {
   return { text, tone };
 }
 
 /** Renders a line for the terminal, at most `columns` wide. An ellipsis marks truncation. */
-export function paint(line: Line, columns: number, colour: boolean): string {
-  const parts = line.map(({ text, tone }) => ({ text, sgr: codes[tone] }));
+export function renderLine(line: Line, columns: number, colour: boolean): string {
+  const parts = line.map(({ text, tone }) => ({ text, sgr: sgrCodes[tone] }));
   return styledLine(parts, { columns, colour });
 }
 

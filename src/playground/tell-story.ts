@@ -3,7 +3,7 @@ import type { FeedLine } from './feed.ts';
 import type { Playground } from './playground.ts';
 import { type Step, type Story, StoryFailed } from './story.ts';
 
-export interface TellOptions {
+export interface RunStoryOptions {
   /** Starts the story's cluster. */
   readonly start: (onFeed: (line: FeedLine) => void) => Promise<Playground>;
   readonly print: (line: string) => void;
@@ -15,28 +15,28 @@ export interface TellOptions {
  * Runs a story on its own cluster, and prints each action, expectation, node decision and result.
  * Resolves to true if it ended as expected. Cleans up afterwards.
  */
-export async function runStory(story: Story, options: TellOptions): Promise<boolean> {
+export async function runStory(story: Story, options: RunStoryOptions): Promise<boolean> {
   const { print, signal, start } = options;
   const startedMs = performance.now();
   print(`Script ${story.name}: ${story.summary}`);
   const playground = await start(({ who, text }) => print(`      ${who} ${text}`));
   try {
-    await raceWith(signal, story.tell(playground, stepper(print, signal)));
-    print(`Script ${story.name} ended as expected after ${seconds(startedMs)}.\n`);
+    await raceWithAbort(signal, story.tell(playground, createStepRunner(print, signal)));
+    print(`Script ${story.name} ended as expected after ${formatElapsed(startedMs)}.\n`);
     return true;
   } catch (error) {
     signal.throwIfAborted();
     print(`   NOT as expected: ${textOf(error)}.`);
     if (!(error instanceof StoryFailed) && error instanceof Error) print(`   ${error.stack}`);
-    for (const line of lastWords(playground)) print(line);
-    print(`Script ${story.name} failed after ${seconds(startedMs)}.\n`);
+    for (const line of nodeDiagnostics(playground)) print(line);
+    print(`Script ${story.name} failed after ${formatElapsed(startedMs)}.\n`);
     return false;
   } finally {
     await playground.destroy();
   }
 }
 
-function stepper(print: (line: string) => void, signal: AbortSignal): Step {
+function createStepRunner(print: (line: string) => void, signal: AbortSignal): Step {
   let number = 0;
   return async ({ does, expects, act, found }) => {
     // A step that is still running when the signal aborts must not print afterwards.
@@ -47,13 +47,13 @@ function stepper(print: (line: string) => void, signal: AbortSignal): Step {
     const startedMs = performance.now();
     const value = await act();
     signal.throwIfAborted();
-    print(`   Done after ${seconds(startedMs)}: ${found(value)}.`);
+    print(`   Done after ${formatElapsed(startedMs)}: ${found(value)}.`);
     return value;
   };
 }
 
 /** Waits for `work`, but rejects as soon as the signal aborts, and then ignores its result. */
-async function raceWith(signal: AbortSignal, work: Promise<void>): Promise<void> {
+async function raceWithAbort(signal: AbortSignal, work: Promise<void>): Promise<void> {
   signal.throwIfAborted();
   let onAbort = (): void => undefined;
   const aborted = new Promise<never>((_, reject) => {
@@ -68,7 +68,7 @@ async function raceWith(signal: AbortSignal, work: Promise<void>): Promise<void>
   }
 }
 
-function lastWords(playground: Playground): string[] {
+function nodeDiagnostics(playground: Playground): string[] {
   return playground.nodes.flatMap((node) => {
     const { state, path } = playground.reportOf(node)?.node ?? { state: 'no answer', path: null };
     return [
@@ -78,6 +78,6 @@ function lastWords(playground: Playground): string[] {
   });
 }
 
-function seconds(sinceMs: number): string {
+function formatElapsed(sinceMs: number): string {
   return `${((performance.now() - sinceMs) / 1000).toFixed(1)} s`;
 }

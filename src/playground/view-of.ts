@@ -13,30 +13,35 @@ export interface ObservedNode extends Pick<NodeView, 'name' | 'processes' | 'isC
 }
 
 export function viewOf(observed: Observed): PlaygroundView {
-  const witness = witnessOf(observed.nodes);
-  const quorum = witness?.quorum.state ?? 'unknown';
+  const trustedReport = pickTrustedReport(observed.nodes);
+  const quorum = trustedReport?.quorum.state ?? 'unknown';
   return {
     ...observed,
-    nodes: observed.nodes.map((node) => nodeView(node, witness)),
+    nodes: observed.nodes.map((node) => nodeView(node, trustedReport)),
     quorum,
-    leader: quorum === 'held' ? (witness?.leader ?? null) : null,
+    leader: quorum === 'held' ? (trustedReport?.leader ?? null) : null,
   };
 }
 
 /** Picks the report to trust: the leader's, else that of a node with quorum, else any. */
-function witnessOf(nodes: readonly ObservedNode[]): StatusReport | null {
-  const inTouch = nodes.filter(({ isCut, processes }) => !isCut && !processes.paused);
-  const reports = inTouch.map(({ report }) => report).filter((report) => report !== null);
-  const held = reports.filter(({ quorum }) => quorum.state === 'held');
-  return held.find(({ leader, node }) => leader === node.name) ?? held[0] ?? reports[0] ?? null;
+function pickTrustedReport(nodes: readonly ObservedNode[]): StatusReport | null {
+  const reachable = nodes.filter(({ isCut, processes }) => !isCut && !processes.paused);
+  const reports = reachable.map(({ report }) => report).filter((report) => report !== null);
+  const withQuorum = reports.filter(({ quorum }) => quorum.state === 'held');
+  return (
+    withQuorum.find(({ leader, node }) => leader === node.name) ??
+    withQuorum[0] ??
+    reports[0] ??
+    null
+  );
 }
 
 function nodeView(
   { report, name, processes, isCut }: ObservedNode,
-  witness: StatusReport | null,
+  trustedReport: StatusReport | null,
 ): NodeView {
-  const member = witness?.members.find((one) => one.name === name);
-  const knowsMembers = witness !== null && witness.members.length > 0;
+  const member = trustedReport?.members.find((one) => one.name === name);
+  const knowsMembers = trustedReport !== null && trustedReport.members.length > 0;
   return {
     name,
     processes,

@@ -1,7 +1,7 @@
 import type { MemberReport } from '../../machines/status-report.ts';
 import type { FeedLine } from './feed.ts';
 import type { Processes } from './playground-node.ts';
-import type { WriteFigures } from './writer.ts';
+import type { WriteStats } from './writer.ts';
 
 /** A snapshot of everything that the playground shows. */
 export interface PlaygroundView {
@@ -13,7 +13,7 @@ export interface PlaygroundView {
   readonly leader: string | null;
   /** The address for the user's own client. */
   readonly clientAddress: string;
-  readonly writes: WriteFigures;
+  readonly writes: WriteStats;
   /** Recent writes per second, oldest first. */
   readonly rates: readonly number[];
   /** Oldest first. */
@@ -29,10 +29,10 @@ export interface NodeView {
   readonly role: 'leader' | 'follower' | 'learner' | 'no member' | 'unknown';
   readonly health: MemberReport['health'];
   /** The node's own report, or null while it does not answer. */
-  readonly own: OwnView | null;
+  readonly own: SelfReport | null;
 }
 
-export interface OwnView {
+export interface SelfReport {
   /** The chart's state in full, e.g. `active.running.(etcd.up.healthy ...)`. */
   readonly state: string;
   readonly path: string | null;

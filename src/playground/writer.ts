@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 
 /** Statistics of the writes so far. */
-export interface WriteFigures {
+export interface WriteStats {
   /** The number of writes acknowledged in the last second. */
   readonly perSecond: number;
   readonly acknowledged: number;
@@ -19,11 +19,11 @@ interface Acknowledged {
 
 const prefix = '/playground/';
 const writeTimeoutMs = 1_000;
-const everyMs = 20;
+const writeIntervalMs = 20;
 /** How many recent writes are checked at the end. It is enough for a one-hour session. */
-const remembered = 100_000;
+const maxTrackedWrites = 100_000;
 /** etcd takes at most 128 operations in a transaction. */
-const readAtOnce = 100;
+const readBatchSize = 100;
 const readTimeoutMs = 5_000;
 
 /**
@@ -56,7 +56,7 @@ export class Writer {
     await this.#loop;
   }
 
-  figures(): WriteFigures {
+  figures(): WriteStats {
     const nowMs = performance.now();
     const sinceLastMs = this.#lastMs === null ? null : nowMs - this.#lastMs;
     return {
@@ -68,7 +68,7 @@ export class Writer {
   }
 
   /** Resets the longest gap, so that a story measures only its own. */
-  forgetGaps(): void {
+  resetLongestGap(): void {
     this.#longestGapMs = 0;
   }
 
@@ -79,14 +79,14 @@ export class Writer {
   async check(): Promise<{ readonly checked: number; readonly lost: readonly string[] }> {
     const expected = [...this.#acknowledged];
     const lost: string[] = [];
-    for (let from = 0; from < expected.length; from += readAtOnce) {
-      const part = expected.slice(from, from + readAtOnce);
-      const found = await this.#read(part);
-      for (const [index, write] of part.entries()) {
+    for (let from = 0; from < expected.length; from += readBatchSize) {
+      const batch = expected.slice(from, from + readBatchSize);
+      const found = await this.#read(batch);
+      for (const [index, write] of batch.entries()) {
         const stored = found[index]?.[0];
-        const isThere =
+        const isIntact =
           stored?.value === String(write.sequence) && stored.modRevision === write.revision;
-        if (!isThere) lost.push(keyOf(write));
+        if (!isIntact) lost.push(keyOf(write));
       }
     }
     return { checked: expected.length, lost };
@@ -115,20 +115,20 @@ export class Writer {
       try {
         const options = { timeoutMs: writeTimeoutMs, signal };
         const revision = await endpoint.put(keyOf({ sequence }), String(sequence), options);
-        this.#note({ sequence, revision });
+        this.#recordAcknowledged({ sequence, revision });
       } catch {
         // A failed write shows up as a gap. Try the next endpoint.
         preferred += 1;
       }
-      await pause(everyMs, null, { signal }).catch(() => undefined);
+      await pause(writeIntervalMs, null, { signal }).catch(() => undefined);
     }
   }
 
-  #note(write: Acknowledged): void {
+  #recordAcknowledged(write: Acknowledged): void {
     const nowMs = performance.now();
     this.#count += 1;
     this.#acknowledged.push(write);
-    if (this.#acknowledged.length > remembered) this.#acknowledged.shift();
+    if (this.#acknowledged.length > maxTrackedWrites) this.#acknowledged.shift();
     if (this.#lastMs !== null) {
       this.#longestGapMs = Math.max(this.#longestGapMs, nowMs - this.#lastMs);
     }

@@ -1,6 +1,6 @@
 import { blockersIn, type Finding, findingText } from '../../machines/preflight/finding.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { harmless } from '../errors/shown.ts';
+import { sanitize } from '../errors/shown.ts';
 
 /**
  * S27: prints the warnings of a preflight, and throws if it found a blocker. Call it before the
@@ -11,7 +11,7 @@ export function enforcePreflight(
   print: (text: string) => void = () => {},
 ): void {
   for (const finding of findings) {
-    if (finding.severity === 'warning') print(`Warning: ${harmless(findingText(finding))}\n`);
+    if (finding.severity === 'warning') print(`Warning: ${sanitize(findingText(finding))}\n`);
   }
   const [first, ...others] = blockersIn(findings);
   if (first === undefined) return;

@@ -5,11 +5,11 @@ import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { EtcdFault } from '../etcd/client/etcd-fault.ts';
 
 const callTimeoutMs = 2_000;
-const lookEveryMs = 250;
+const pollIntervalMs = 250;
 /** etcd checks the cluster version, and then the storage version, every four seconds. */
-const longestMs = 45_000;
+const downgradeTimeoutMs = 45_000;
 
-interface Waiting {
+interface WaitOptions {
   readonly clock: Timers;
   readonly signal: AbortSignal;
 }
@@ -23,27 +23,27 @@ interface Waiting {
 export async function lowerStorage(
   own: EtcdEndpoint,
   { minor, isBegun }: { readonly minor: string; readonly isBegun: boolean },
-  { clock, signal }: Waiting,
+  { clock, signal }: WaitOptions,
 ): Promise<void> {
   const bounds = { signal, timeoutMs: callTimeoutMs };
-  const untilMs = clock.nowMs() + longestMs;
+  const untilMs = clock.nowMs() + downgradeTimeoutMs;
   for (;;) {
-    await askForDowngrade('Enable', own, minor, bounds);
+    await requestDowngrade('Enable', own, minor, bounds);
     // An older etcd does not report its storage version, which is then the cluster version.
     const { cluster, storage = cluster } = await own.versions(bounds);
-    const isThere = minorOf(cluster) === minor && minorOf(storage) === minor;
-    if (isThere && (isBegun || (await isUnderWay(own, cluster, bounds)))) return;
+    const isDowngraded = minorOf(cluster) === minor && minorOf(storage) === minor;
+    if (isDowngraded && (isBegun || (await isDowngradeInProgress(own, cluster, bounds)))) return;
     if (clock.nowMs() >= untilMs) {
       throw new EtcdFault('deadline', `etcd has not downgraded its data to ${minor} yet.`);
     }
-    await pause(lookEveryMs, clock, signal);
+    await pause(pollIntervalMs, clock, signal);
   }
 }
 
 /**
  * Validates or enables a downgrade to a minor version, unless it is already in progress or done.
  */
-export async function askForDowngrade(
+export async function requestDowngrade(
   action: 'Validate' | 'Enable',
   etcd: EtcdEndpoint,
   minor: string,
@@ -51,11 +51,11 @@ export async function askForDowngrade(
 ): Promise<void> {
   const { cluster } = await etcd.versions(bounds);
   if (minorOf(cluster) === minor) return;
-  await unless('already-exists', etcd.downgrade({ action, version: minor }, bounds));
+  await ignoreErrorCode('already-exists', etcd.downgrade({ action, version: minor }, bounds));
 }
 
 /** etcd reveals a running downgrade only in its response to validating the next lower version. */
-async function isUnderWay(
+async function isDowngradeInProgress(
   etcd: EtcdEndpoint,
   cluster: string,
   bounds: CallOptions,
@@ -76,28 +76,31 @@ async function isUnderWay(
  * requested. etcd rejects new members during a downgrade. A cluster that has an older member keeps
  * its version.
  */
-export function endDowngrade(etcd: EtcdEndpoint, bounds: CallOptions): Promise<void> {
-  const end = () => etcd.downgrade({ action: 'Cancel' }, bounds);
+export function cancelDowngrade(etcd: EtcdEndpoint, bounds: CallOptions): Promise<void> {
+  const cancel = () => etcd.downgrade({ action: 'Cancel' }, bounds);
   // etcd 3.5 cancels but never responds. A second call then reports that there is nothing to
   // cancel.
-  const ended = end().catch((problem) => {
-    if (problem instanceof EtcdFault && problem.code === 'deadline') return end();
+  const cancelled = cancel().catch((problem) => {
+    if (problem instanceof EtcdFault && problem.code === 'deadline') return cancel();
     throw problem;
   });
-  return unless('not-found', ended);
+  return ignoreErrorCode('not-found', cancelled);
 }
 
 /**
  * Cancels a downgrade that was in progress when the snapshot was taken. etcd would resume it after
  * a restore, although it is no longer requested. This applies only to etcd 3.6 and later.
  */
-export async function endRestoredDowngrade(etcd: EtcdEndpoint, bounds: CallOptions): Promise<void> {
+export async function cancelRestoredDowngrade(
+  etcd: EtcdEndpoint,
+  bounds: CallOptions,
+): Promise<void> {
   const { storage } = await etcd.versions(bounds);
-  if (storage !== undefined) await endDowngrade(etcd, bounds);
+  if (storage !== undefined) await cancelDowngrade(etcd, bounds);
 }
 
-async function unless(code: EtcdFault['code'], asked: Promise<void>): Promise<void> {
-  await asked.catch((problem) => {
+async function ignoreErrorCode(code: EtcdFault['code'], request: Promise<void>): Promise<void> {
+  await request.catch((problem) => {
     if (!(problem instanceof EtcdFault) || problem.code !== code) throw problem;
   });
 }

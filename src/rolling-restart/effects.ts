@@ -1,12 +1,12 @@
 import type { NodeEffects } from '../../machines/effects.ts';
-import type { TurnOutcome } from '../../machines/rolling-restart/effects.ts';
+import type { RestartLockOutcome } from '../../machines/rolling-restart/effects.ts';
 import { confirmRestoreRequest } from '../backup/restore/effects.ts';
 import { concludeSettings } from '../etcd/membership/conclude.ts';
 import { lockDeps, lockHolderName } from '../membership/lock-deps.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { CertificateManager } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
-import { endDowngrade, lowerStorage } from './downgrade.ts';
+import { cancelDowngrade, lowerStorage } from './downgrade.ts';
 import { checkFetched, restartGate } from './preflight/before-restart.ts';
 import { takeTurn, yieldTurn } from './restart-turn.ts';
 
@@ -32,7 +32,7 @@ export function rollingRestartEffects(resources: NodeResources) {
       return null;
     },
     concludeSettings: async ({ settings }, signal) => {
-      if (settings.version !== undefined) await endDowngrade(own, { signal });
+      if (settings.version !== undefined) await cancelDowngrade(own, { signal });
       const deps = { endpoint: own, nodeName: lockHolderName(resources) };
       await concludeSettings(deps, { settings, at: clock.wallTime() }, signal);
       return null;
@@ -45,7 +45,7 @@ async function takeRestartLock(
   resources: NodeResources,
   request: NodeEffects['takeTurn']['input'],
   signal: AbortSignal,
-): Promise<TurnOutcome> {
+): Promise<RestartLockOutcome> {
   const { certificates } = resources.host;
   const deps = lockDeps(resources, request, { endpoint: resources.own, signal });
   const examineTrust: CertificateManager['examineTrust'] = async (members, until) =>

@@ -1,6 +1,6 @@
 import type { EtcdSettings } from '../../machines/cluster-orders.ts';
 import { joinWithAnd } from '../../machines/in-series.ts';
-import { judgeData } from '../../machines/membership/judge-data.ts';
+import { compareDataHashes } from '../../machines/membership/judge-data.ts';
 import { hasDowngrade, minorOf, versionConflictOfMember } from '../../machines/versions/fit.ts';
 import { type VersionPath, versionPathBetween } from '../../machines/versions/way.ts';
 import { readCache } from '../etcd/binaries/cache.ts';
@@ -14,10 +14,10 @@ import {
 import { releasedVersions } from '../etcd/binaries/releases.ts';
 import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
-import { faultOf } from '../etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../etcd/client/etcd-fault.ts';
 import { probeCluster } from '../etcd/membership/hand-over.ts';
 import { compareMembers } from '../member/compare-members.ts';
-import { askForDowngrade } from './downgrade.ts';
+import { requestDowngrade } from './downgrade.ts';
 import { versionRefused } from './version-refused.ts';
 
 /** The path of a running cluster to another etcd version. */
@@ -37,7 +37,7 @@ export interface NoVersionPath extends Pick<VersionPlan, 'from' | 'to'> {
   readonly why: string;
 }
 
-interface Asked {
+interface PlanParts {
   readonly etcd: EtcdEndpoint;
   readonly endpoints: EndpointPool;
   /** Intermediate versions that are already in this cache are preferred. */
@@ -50,24 +50,26 @@ interface Asked {
  * `E2D_UPGRADE_REFUSED` if the change is refused.
  */
 export async function planVersion(
-  asked: string,
-  parts: Asked,
+  requested: string,
+  parts: PlanParts,
 ): Promise<VersionPlan | NoVersionPath> {
   const { etcd, endpoints, cacheDir, bounds } = parts;
   const { statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
   const running = Object.values(statuses).flatMap(({ version }) => parseEtcdVersion(version) ?? []);
   const [from] = running.toSorted(compareVersions);
   const here = (await readCache(cacheDir)).map(({ version }) => version);
-  const to = newestOf(asked) ?? newestAmong(here)(asked);
+  const to = newestOf(requested) ?? newestAmong(here)(requested);
   if (from === undefined || to === null) {
     throw versionRefused(
-      from === undefined ? 'no member reports its version' : `etcd ${asked} is not a known version`,
+      from === undefined
+        ? 'no member reports its version'
+        : `etcd ${requested} is not a known version`,
     );
   }
-  const way = versionPathOf({ from, to, running, here });
+  const path = versionPathOf({ from, to, running, here });
   await refuseDifferingData(parts);
-  if ('refusal' in way) return { from, to, why: way.refusal.sentence };
-  const { versions } = way;
+  if ('refusal' in path) return { from, to, why: path.refusal.sentence };
+  const { versions } = path;
   await validateDowngrade(from, versions[0] ?? to, parts);
   const isKnown = [...releasedVersions(), ...here].some((one) => one === to);
   return { from, to, via: versions.slice(0, -1), isKnown };
@@ -88,8 +90,8 @@ export function changeToVersion({
 /**
  * etcd compares data at startup, so one member with different data keeps the others from serving.
  */
-async function refuseDifferingData({ etcd, endpoints }: Asked): Promise<void> {
-  const verdict = judgeData((await compareMembers(endpoints, [etcd.url])).members);
+async function refuseDifferingData({ etcd, endpoints }: PlanParts): Promise<void> {
+  const verdict = compareDataHashes((await compareMembers(endpoints, [etcd.url])).members);
   if (verdict.kind === 'differing') {
     throw versionRefused(
       `the data of ${joinWithAnd(verdict.names)} differs from the majority. Run ` +
@@ -100,10 +102,14 @@ async function refuseDifferingData({ etcd, endpoints }: Asked): Promise<void> {
 }
 
 /** Asks etcd whether its storage can be downgraded by one minor version. */
-async function validateDowngrade(from: string, to: string, { etcd, bounds }: Asked): Promise<void> {
+async function validateDowngrade(
+  from: string,
+  to: string,
+  { etcd, bounds }: PlanParts,
+): Promise<void> {
   if (!hasDowngrade(from, to)) return;
-  await askForDowngrade('Validate', etcd, minorOf(to), bounds).catch((problem) => {
-    throw versionRefused(faultOf(problem).message.replace(/\.$/, ''));
+  await requestDowngrade('Validate', etcd, minorOf(to), bounds).catch((problem) => {
+    throw versionRefused(plainErrorOf(problem).message.replace(/\.$/, ''));
   });
 }
 
@@ -116,19 +122,19 @@ interface Steps {
 
 /** Returns the versions to step through, ending with the target, or why there is no such path. */
 function versionPathOf({ from, to, running, here }: Steps): VersionPath {
-  const [near, far] = [
+  const [viaCached, viaReleased] = [
     versionPathBetween(from, to, newestAmong(here)),
     versionPathBetween(from, to, newestOf),
   ];
-  const way = 'refusal' in near ? far : near;
-  if ('refusal' in way) return way;
-  const [first = to] = way.versions;
+  const path = 'refusal' in viaCached ? viaReleased : viaCached;
+  if ('refusal' in path) return path;
+  const [first = to] = path.versions;
   for (const version of running.filter((one) => !hasDowngrade(one, first))) {
-    const misfit = versionConflictOfMember(first, version, running);
-    if (misfit !== null)
-      throw versionRefused(`a member runs ${version}, and ${misfit.sentence} (S23)`);
+    const conflict = versionConflictOfMember(first, version, running);
+    if (conflict !== null)
+      throw versionRefused(`a member runs ${version}, and ${conflict.sentence} (S23)`);
   }
-  return way;
+  return path;
 }
 
 /**
@@ -137,16 +143,16 @@ function versionPathOf({ from, to, running, here }: Steps): VersionPath {
  */
 function newestAmong(here: readonly EtcdVersion[]): (minor: string) => string | null {
   return (minor) => {
-    const fitting = here.filter((version) => matchesPin(version, parseVersionPin(minor)));
-    return fitting.toSorted(compareVersions).at(-1) ?? newestOf(minor);
+    const matching = here.filter((version) => matchesPin(version, parseVersionPin(minor)));
+    return matching.toSorted(compareVersions).at(-1) ?? newestOf(minor);
   };
 }
 
 /**
  * Resolves `3.6` to its newest known patch release. A full version such as `3.6.14` is unchanged.
  */
-export function newestOf(asked: string): string | null {
-  const pin = parseVersionPin(asked);
+export function newestOf(requested: string): string | null {
+  const pin = parseVersionPin(requested);
   if (pin.patch !== null) return pin.text;
   return releasedVersions().find((version) => matchesPin(version, pin)) ?? null;
 }

@@ -1,14 +1,14 @@
 import type { Member } from '../../machines/facts.ts';
 import { refuseRestart, type TrustReport } from '../../machines/membership/refuse-restart.ts';
-import type { TurnOutcome } from '../../machines/rolling-restart/effects.ts';
+import type { RestartLockOutcome } from '../../machines/rolling-restart/effects.ts';
 import type { Refusal } from '../../machines/rules.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { EtcdFault, faultOf } from '../etcd/client/etcd-fault.ts';
+import { EtcdFault, plainErrorOf } from '../etcd/client/etcd-fault.ts';
 import { observe } from '../etcd/membership/change-membership.ts';
 import {
   attemptLock,
-  boundsOf,
   type MembershipDeps,
+  stepOptionsOf,
   stepTimeoutMs,
 } from '../etcd/membership/locked-work.ts';
 import { type MembershipLock, releaseLock } from '../etcd/membership/membership-lock.ts';
@@ -28,7 +28,7 @@ export const restartLockUnavailable: Refusal = {
   sentence: 'the restart lock cannot be taken, because the database is full',
 };
 
-export interface TurnDeps extends MembershipDeps {
+export interface RestartLockDeps extends MembershipDeps {
   /** Checks with the members whether this node could talk to them after its restart. */
   readonly examineTrust: (members: readonly Member[], signal: AbortSignal) => Promise<TrustReport>;
 }
@@ -38,21 +38,21 @@ export interface TurnDeps extends MembershipDeps {
  * observes the cluster again, and applies the safety rules. If granted, the lock is held until
  * `yieldTurn` or until its lease expires. Never rejects.
  */
-export async function takeTurn(deps: TurnDeps): Promise<TurnOutcome> {
+export async function takeTurn(deps: RestartLockDeps): Promise<RestartLockOutcome> {
   const untilMs = deps.clock.nowMs() + beginWithinMs;
-  const bounds = boundsOf(deps);
+  const bounds = stepOptionsOf(deps);
   try {
-    const lasting = { ...bounds, ttlSeconds: restartLockTtlSeconds };
-    const attempt = await attemptLock('restart', deps, lasting);
+    const lockOptions = { ...bounds, ttlSeconds: restartLockTtlSeconds };
+    const attempt = await attemptLock('restart', deps, lockOptions);
     if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
     const { leaseId } = attempt.lock;
     if (leaseId === null) return { kind: 'refused', refusal: restartLockUnavailable };
-    const refused = await whyNot(attempt.lock, { deps, bounds });
+    const refused = await findRestartBlocker(attempt.lock, { deps, bounds });
     if (refused === null) return { kind: 'granted', leaseId, untilMs };
     await releaseLock(deps.endpoint, attempt.lock).catch(() => undefined);
     return refused;
   } catch (problem) {
-    return { kind: 'failed', fault: faultOf(problem) };
+    return { kind: 'failed', fault: plainErrorOf(problem) };
   }
 }
 
@@ -69,10 +69,13 @@ export async function yieldTurn(
   });
 }
 
-async function whyNot(
+async function findRestartBlocker(
   lock: MembershipLock,
-  { deps, bounds }: Omit<Parameters<typeof observe>[0], 'lock'> & { readonly deps: TurnDeps },
-): Promise<Exclude<TurnOutcome, { readonly kind: 'granted' }> | null> {
+  {
+    deps,
+    bounds,
+  }: Omit<Parameters<typeof observe>[0], 'lock'> & { readonly deps: RestartLockDeps },
+): Promise<Exclude<RestartLockOutcome, { readonly kind: 'granted' }> | null> {
   try {
     const { evidence, found } = await observe({ deps, lock, bounds }, { asksRaft: false });
     // A member that is being defragmented reports its status, but serves no reads.
@@ -81,6 +84,6 @@ async function whyNot(
     const refusal = refuseRestart(evidence, trust);
     return refusal && { kind: 'refused', refusal };
   } catch (problem) {
-    return { kind: 'failed', fault: faultOf(problem) };
+    return { kind: 'failed', fault: plainErrorOf(problem) };
   }
 }

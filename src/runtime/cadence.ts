@@ -1,24 +1,24 @@
 import { isAdmittedLearner, ownStatus, quorumIsHeld } from '../../machines/member/status.ts';
-import { seatsOf } from '../../machines/membership/size.ts';
+import { desiredSizeOf } from '../../machines/membership/size.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 
 const fastProbeMs = 200;
-const learnerMs = 100;
-const quietOwnMs = 2_000;
+const learnerProbeMs = 100;
+const idleProbeMs = 2_000;
 /** A single-node cluster has no peers that could tell it about a request to grow. */
-const aloneMs = 1_000;
-const suspectMs = 1_000;
+const singleNodeProbeMs = 1_000;
+const degradedProbeMs = 1_000;
 /** Nothing waits for an observing e2d, so it should put little load on etcd. */
-const observerMs = 1_000;
+const observerProbeMs = 1_000;
 
 /** Returns this node's probe interval, given the interval `everyMs` of an active node. */
 export function probeIntervalFor(
   { observes }: Pick<NodeConfig, 'observes'>,
   everyMs: number,
 ): number {
-  return observes ? Math.max(everyMs, observerMs) : everyMs;
+  return observes ? Math.max(everyMs, observerProbeMs) : everyMs;
 }
 
 /**
@@ -27,13 +27,13 @@ export function probeIntervalFor(
  */
 export function ownProbeEveryMs({ context }: NodeSnapshot): number {
   const { identity, peers } = context;
-  if (ownStatus(context)?.learner || isAdmittedLearner(context)) return learnerMs;
-  const isOrdered = peers.some(
+  if (ownStatus(context)?.learner || isAdmittedLearner(context)) return learnerProbeMs;
+  const hasSettingsRequest = peers.some(
     ({ lineage, settingsMark }) => lineage === identity.lineage && settingsMark !== undefined,
   );
-  const isBehind = isOrdered && identity.wantedSettings === undefined;
+  const isBehind = hasSettingsRequest && identity.wantedSettings === undefined;
   if (!quorumIsHeld(context) || isBehind) return fastProbeMs;
-  return seatsOf(identity) === 1 ? aloneMs : quietOwnMs;
+  return desiredSizeOf(identity) === 1 ? singleNodeProbeMs : idleProbeMs;
 }
 
 /**
@@ -44,21 +44,22 @@ export function membersProbeEveryMs(
   { context }: NodeSnapshot,
   healthCheckIntervalMs: number,
 ): number {
-  if (ownStatus(context)?.learner || isAdmittedLearner(context)) return learnerMs;
+  if (ownStatus(context)?.learner || isAdmittedLearner(context)) return learnerProbeMs;
   const { observation, peers, identity } = context;
   // A member without a leader counts too, or status would call it leaderless for too long.
-  const ailing = observation?.members.some(({ id }) => !observation.statuses[id]?.leaderId) ?? true;
+  const hasUnhealthyMember =
+    observation?.members.some(({ id }) => !observation.statuses[id]?.leaderId) ?? true;
   const learner = observation?.members.some((member) => member.learner) ?? false;
   const alive = 1 + peers.filter(({ liveness }) => liveness === 'alive').length;
-  const isOff = ailing || learner || alive < seatsOf(identity);
-  return isOff ? Math.min(suspectMs, healthCheckIntervalMs) : healthCheckIntervalMs;
+  const isDegraded = hasUnhealthyMember || learner || alive < desiredSizeOf(identity);
+  return isDegraded ? Math.min(degradedProbeMs, healthCheckIntervalMs) : healthCheckIntervalMs;
 }
 
 /**
  * Returns the client URLs for answering an operator's query: our own first, then those of running
  * peers, because a standby node has no etcd.
  */
-export function membersKnownTo({ context }: Pick<NodeSnapshot, 'context'>): readonly string[] {
+export function knownClientUrls({ context }: Pick<NodeSnapshot, 'context'>): readonly string[] {
   const running = context.peers.filter(runsWithQuorum).map(({ clientUrl }) => clientUrl);
   return [context.settings.clientUrl, ...running];
 }
@@ -67,7 +68,7 @@ export function membersKnownTo({ context }: Pick<NodeSnapshot, 'context'>): read
  * Returns the client URLs to read the member list from, in order. That is our own, except that a
  * learner may not list members and uses those of the running peers.
  */
-export function memberListFrom({ context }: NodeSnapshot): readonly string[] {
+export function memberListUrls({ context }: NodeSnapshot): readonly string[] {
   const { settings, peers } = context;
   if (!ownStatus(context)?.learner && !isAdmittedLearner(context)) return [settings.clientUrl];
   const running = peers.filter(runsWithQuorum).map(({ clientUrl }) => clientUrl);

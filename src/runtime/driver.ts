@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { Observable, Subscription } from 'rxjs';
 import type { AnyEventObject } from 'xstate';
 import type { NodeEffects, NodeObservers } from '../../machines/effects.ts';
-import type { Fault } from '../../machines/facts.ts';
+import type { ErrorInfo } from '../../machines/facts.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import type { StepEffect } from '../../machines/runtime/run-chart.ts';
@@ -49,7 +49,7 @@ export interface DriverOptions {
   readonly observers: Observers;
   readonly clock: Clock;
   /** Converts what an effect threw to plain data, because an `Error` cannot be recorded. */
-  readonly toFault: (thrown: unknown) => Fault;
+  readonly toFault: (thrown: unknown) => ErrorInfo;
   /** Called with every step before any of its effects begins. Must not throw. */
   readonly record: (entry: DriverEntry) => void;
   /** Called after every step, once its effects have begun. */
@@ -97,7 +97,7 @@ export class Driver {
   /** Starts the chart. Events that were sent before are processed after its first step. */
   start(): void {
     this.#step(firstEvent, this.#first);
-    this.#workOff();
+    this.#drainQueue();
   }
 
   /** Returns the chart's pending delays. */
@@ -113,10 +113,10 @@ export class Driver {
 
   #enqueue(event: AnyEventObject): void {
     this.#queue.push(event);
-    if (!this.#busy) this.#workOff();
+    if (!this.#busy) this.#drainQueue();
   }
 
-  #workOff(): void {
+  #drainQueue(): void {
     this.#busy = true;
     try {
       for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
@@ -136,16 +136,16 @@ export class Driver {
     record({ ...step, seq: this.#seq, atMs: clock.nowMs(), event });
     for (const effect of effects) this.#perform(effect);
     settled(snapshot);
-    if (snapshot.status !== 'active') this.#end(snapshot);
+    if (snapshot.status !== 'active') this.#finish(snapshot);
   }
 
   #perform(effect: StepEffect): void {
     switch (effect.kind) {
       case 'start':
-        this.#begin(effect.id, effect.src, effect.input);
+        this.#startActor(effect.id, effect.src, effect.input);
         break;
       case 'stop':
-        this.#halt(effect.id);
+        this.#stopActor(effect.id);
         break;
       case 'schedule':
         this.#schedule(effect.id, effect.event, effect.delayMs);
@@ -156,13 +156,13 @@ export class Driver {
     }
   }
 
-  #begin(id: string, src: string, input: unknown): void {
+  #startActor(id: string, src: string, input: unknown): void {
     const { effects, observers } = this.#options;
     if (src in observers) {
       const observe = observers[src as keyof Observers] as (
         input: unknown,
       ) => Observable<NodeEvent>;
-      this.#running.set(id, this.#listen(id, observe(input)));
+      this.#running.set(id, this.#subscribe(id, observe(input)));
       return;
     }
     const controller = new AbortController();
@@ -173,22 +173,22 @@ export class Driver {
       input: unknown,
       signal: AbortSignal,
     ) => Promise<unknown>;
-    const answer = (event: AnyEventObject) => {
+    const deliver = (event: AnyEventObject) => {
       if (controller.signal.aborted || this.#running.get(id) !== controller) return;
       this.#enqueue({ ...event, actorId: id });
     };
     perform(input, controller.signal).then(
-      (output) => answer({ type: `xstate.done.actor.${id}`, output }),
+      (output) => deliver({ type: `xstate.done.actor.${id}`, output }),
       (thrown) => {
         // An error from a cancelled effect is not a failure.
         if (controller.signal.aborted) return;
-        answer({ type: `xstate.error.actor.${id}`, error: this.#options.toFault(thrown) });
+        deliver({ type: `xstate.error.actor.${id}`, error: this.#options.toFault(thrown) });
       },
     );
   }
 
-  #listen(id: string, facts: Observable<NodeEvent>): Subscription {
-    return facts.subscribe({
+  #subscribe(id: string, events: Observable<NodeEvent>): Subscription {
+    return events.subscribe({
       next: (event) => this.#enqueue(event),
       error: (thrown) => {
         const error = this.#options.toFault(thrown);
@@ -197,7 +197,7 @@ export class Driver {
     });
   }
 
-  #halt(id: string): void {
+  #stopActor(id: string): void {
     const running = this.#running.get(id);
     this.#running.delete(id);
     if (running instanceof AbortController) running.abort();
@@ -220,9 +220,9 @@ export class Driver {
     this.#timers.delete(id);
   }
 
-  #end(snapshot: NodeSnapshot): void {
+  #finish(snapshot: NodeSnapshot): void {
     for (const id of [...this.#timers.keys()]) this.#cancel(id);
-    for (const id of [...this.#running.keys()]) this.#halt(id);
+    for (const id of [...this.#running.keys()]) this.#stopActor(id);
     this.#settle(snapshot);
   }
 }

@@ -10,7 +10,12 @@ import type {
 } from '../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { CertificateReading, RotationWork } from '../../machines/certificates/facts.ts';
-import type { DataCheck, DataOwner, HostSurvey, LogReach } from '../../machines/disk-facts.ts';
+import type {
+  DataCheck,
+  DataOwner,
+  HostCheck,
+  LogHighWaterMark,
+} from '../../machines/disk-facts.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { EtcdExitReason } from '../../machines/exit-facts.ts';
 import type {
@@ -70,7 +75,7 @@ export interface EtcdProcess {
   /** For an adopted etcd: its data has not been compared with its peers' since it started. */
   readonly isUncompared?: true;
   /** Records that the data was compared, for the next e2d. */
-  noteCompared?(): Promise<void>;
+  recordCompared?(): Promise<void>;
   readonly exited: Promise<{ readonly reason: EtcdExitReason }>;
   /** Asks it to exit, and kills it after `graceMs`. For `hang`, see `StopOptions`. */
   stop(options: { readonly graceMs: number; readonly hang?: string }): Promise<unknown>;
@@ -113,7 +118,7 @@ export interface SnapshotManager {
 /**
  * Records that this member's data differs from another's, and that it is unknown which is right.
  */
-export interface DisputeMemory {
+export interface DisputeStore {
   /**
    * Returns the members that were seen with a copy of the leader's data. Null if there is no
    * dispute.
@@ -148,19 +153,19 @@ export interface SnapshotRequest
 }
 
 /** An etcd at an address where gossip sees no node. */
-export interface UnheardEtcd {
+export interface UngossipedEtcd {
   /** Null if that etcd refuses this node's requests. */
   readonly clusterId: ClusterId | null;
 }
 
 /** The etcds of other clusters, by client URL, that a node without a cluster has found (S7). */
-export interface UnheardMemory {
-  read(): Promise<ReadonlyMap<string, UnheardEtcd>>;
+export interface UngossipedEtcdStore {
+  read(): Promise<ReadonlyMap<string, UngossipedEtcd>>;
   /** Durable when it returns. */
-  write(etcds: ReadonlyMap<string, UnheardEtcd>): Promise<void>;
+  write(etcds: ReadonlyMap<string, UngossipedEtcd>): Promise<void>;
 }
 
-export type ChoiceRequest = Pick<
+export type SnapshotChoiceRequest = Pick<
   NodeEffects['chooseSnapshot']['input'],
   'order' | 'lineages' | 'foundFit'
 >;
@@ -192,9 +197,9 @@ export interface Host {
   /** Reads the progress of the migration to TLS from the state dir; null when there is none. */
   readListing(): Promise<TlsListing | null>;
   writeListing(listing: TlsListing | null): Promise<void>;
-  readonly unheard: UnheardMemory;
+  readonly unheard: UngossipedEtcdStore;
   /** Absent on a host that never compares data. */
-  readonly dispute?: DisputeMemory;
+  readonly dispute?: DisputeStore;
   /** The latest free space on the data disk, or null if unknown. Absent for an observing e2d. */
   readonly disk?: { freeBytes(): number | null };
   /** Returns a new random node id: 12 hexadecimal digits. */
@@ -203,7 +208,7 @@ export interface Host {
    * Inspects the disks once. Data that cannot be accessed is reported as `unknown`, not as an
    * error.
    */
-  surveyData(): Promise<HostSurvey>;
+  surveyData(): Promise<HostCheck>;
   /** Reads all of the data to find out what is damaged. Absent on a host that cannot. */
   checkData?(signal: AbortSignal): Promise<DataCheck>;
   /** Reads the member and cluster ids from etcd's WAL. Null if they cannot be read. */
@@ -212,7 +217,7 @@ export interface Host {
    * Records the log position outside the data dir, so that a later check can recognize an older
    * copy of the data (S2).
    */
-  rememberReach(reach: LogReach): Promise<void>;
+  rememberReach(reach: LogHighWaterMark): Promise<void>;
   /**
    * Records this machine's member identity outside the data dir, so that a later check can
    * recognize an outdated disk (S2). Never rejects.
@@ -261,7 +266,7 @@ export interface Host {
   /** Null without TLS. */
   readonly certificates: CertificateManager | null;
   /** Downloads and opens the snapshot to restore, and changes nothing else (S4). */
-  chooseSnapshot(request: ChoiceRequest, signal: AbortSignal): Promise<ChosenSnapshot>;
+  chooseSnapshot(request: SnapshotChoiceRequest, signal: AbortSignal): Promise<ChosenSnapshot>;
   /**
    * Fetches the snapshot that a node with these lineages would choose first, and returns its id;
    * null when there is none.

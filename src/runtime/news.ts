@@ -1,7 +1,7 @@
 import type { RuleId } from '../../machines/rules.ts';
 
 /** The meaning of each value that `news` has in the log, for programs that watch it. */
-export const newsMeanings = {
+export const logEventMeanings = {
   'etcd.serves': "This node's etcd has started and is serving clients.",
   'leader.changed': 'The cluster has a new leader.',
   'leader.unstable': 'The leader has changed unusually often in the last 10 minutes.',
@@ -51,10 +51,10 @@ export const newsMeanings = {
 } as const;
 
 /** An event that an operator is paged for, or reads first after an incident. */
-export interface News {
+export interface LogEvent {
   /** The log level. A recovery is a warning too, so that a reader of warnings sees both events. */
   readonly level: 'info' | 'warn' | 'error';
-  readonly news: keyof typeof newsMeanings;
+  readonly news: keyof typeof logEventMeanings;
   readonly rule?: RuleId;
   /** A remedy for the operator, if the message does not include one. */
   readonly whatHelps?: string;

@@ -1,19 +1,23 @@
 /** Resources that must be released in reverse order, even if opening a later one failed. */
-export class Owned {
-  readonly #ends: (() => unknown)[] = [];
+export class ResourceStack {
+  readonly #releases: (() => unknown)[] = [];
 
   /** Registers a resource with its release function, and returns it. Null is not registered. */
-  add<T>(opened: T, end: (opened: NonNullable<T>) => unknown): T {
-    if (opened !== null && opened !== undefined) this.#ends.push(() => end(opened));
-    return opened;
+  add<T>(resource: T, dispose: (resource: NonNullable<T>) => unknown): T {
+    if (resource !== null && resource !== undefined) this.#releases.push(() => dispose(resource));
+    return resource;
   }
 
   /** Releases all resources, even if some fail, and then rejects with the first error. */
   async release(): Promise<void> {
     const failures: unknown[] = [];
-    for (let end = this.#ends.pop(); end !== undefined; end = this.#ends.pop()) {
+    for (
+      let dispose = this.#releases.pop();
+      dispose !== undefined;
+      dispose = this.#releases.pop()
+    ) {
       try {
-        await end();
+        await dispose();
       } catch (failure) {
         failures.push(failure);
       }

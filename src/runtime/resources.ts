@@ -1,23 +1,23 @@
 import type { BehaviorSubject, Observable, SchedulerLike } from 'rxjs';
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { Identity, Member, Peer } from '../../machines/facts.ts';
-import { type Belonging, isStranger } from '../../machines/lifecycle/strangers.ts';
-import type { CloudPlace } from '../../machines/probe-facts.ts';
+import { type ClusterAffiliation, isStranger } from '../../machines/lifecycle/strangers.ts';
+import type { MachinePlacement } from '../../machines/probe-facts.ts';
 import type { Clock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { GossipKeys } from '../peers/gossip-keys.ts';
 import type { PeerGossip } from '../peers/peer-gossip.ts';
-import type { EtcdProcess, Host, ReadOnlyHost, UnheardEtcd } from './host.ts';
+import type { EtcdProcess, Host, ReadOnlyHost, UngossipedEtcd } from './host.ts';
 
 /** The resources that a node holds while it runs, and must release when it ends. */
-export interface NodeResources<Reached extends ReadOnlyHost = Host> {
+export interface NodeResources<HostType extends ReadOnlyHost = Host> {
   readonly config: NodeConfig;
   readonly clock: Clock;
   /** The same clock, for streams. */
   readonly scheduler: SchedulerLike;
-  readonly host: Reached;
+  readonly host: HostType;
   /** The gossip keys. Null or absent if gossip is not encrypted. */
   readonly gossipKeys?: Pick<GossipKeys, 'readings$' | 'use' | 'follow'> | null;
   /** Starts gossip under this identity. */
@@ -32,7 +32,7 @@ export interface NodeResources<Reached extends ReadOnlyHost = Host> {
   /** Asks the cloud whether this machine was terminated. */
   readonly isTerminated: (machine: string, signal: AbortSignal) => Promise<boolean>;
   /** This machine's identity in the cloud, as known so far. Absent if no cloud is queried. */
-  readonly ownPlace?: () => CloudPlace | undefined;
+  readonly ownPlace?: () => MachinePlacement | undefined;
   /** One connection per client URL. */
   readonly endpoints: EndpointPool;
   /** Our own etcd's client endpoint. */
@@ -55,7 +55,7 @@ export interface NodeResources<Reached extends ReadOnlyHost = Host> {
   /** The sum of the delays of our own event loop (S17). */
   loopDelayMs: number;
   /** The cluster that this node belongs to, as the chart knows it after its latest step. */
-  belonging: Belonging;
+  belonging: ClusterAffiliation;
   /**
    * The cloud machine ids by node name. They are kept here because gossip soon forgets dead nodes.
    */
@@ -63,7 +63,7 @@ export interface NodeResources<Reached extends ReadOnlyHost = Host> {
   /**
    * The etcd at each client URL that was probed because gossip sees no node there. Null for none.
    */
-  readonly unheard: Map<string, UnheardEtcd | null>;
+  readonly unheard: Map<string, UngossipedEtcd | null>;
   /** True if etcd started without comparing its data with its peers', because none was serving. */
   hasYetToCompare?: boolean;
   /** The cluster size that the chart knows. Absent until the state dir has been read. */
@@ -90,7 +90,9 @@ export function trackPendingWork<T>(
 }
 
 /** The location of this machine, as a field to spread. Empty until the cloud has identified it. */
-export function knownPlace({ ownPlace }: ReadOnlyNodeResources): { readonly place?: CloudPlace } {
+export function knownPlace({ ownPlace }: ReadOnlyNodeResources): {
+  readonly place?: MachinePlacement;
+} {
   const place = ownPlace?.();
   return place?.machine === undefined ? {} : { place };
 }

@@ -1,4 +1,4 @@
-import type { Fault } from '../../machines/facts.ts';
+import type { ErrorInfo } from '../../machines/facts.ts';
 import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
 import { EtcdFault } from '../etcd/client/etcd-fault.ts';
 
@@ -6,7 +6,7 @@ import { EtcdFault } from '../etcd/client/etcd-fault.ts';
  * Converts anything that an effect throws to plain data. The code `unexpected` marks a bug: an
  * error that is neither an `E2dError` nor an `EtcdFault`.
  */
-export function toFault(thrown: unknown): Fault {
+export function toFault(thrown: unknown): ErrorInfo {
   if (thrown instanceof EtcdFault) return thrown.fault();
   if (thrown instanceof E2dError) {
     return { code: thrown.code, message: textWithRemedy(thrown) };

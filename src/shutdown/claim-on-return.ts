@@ -11,7 +11,7 @@ import { ShutdownLog } from './shutdown-log.ts';
 type Member = NodeObservers['claimShutdown'];
 
 /** How long a start waits for a backup store that does not answer (S19). */
-const patienceMs = 5_000;
+const startTimeoutMs = 5_000;
 const firstRetryMs = 1_000;
 const retryMs = 5_000;
 
@@ -27,10 +27,10 @@ export function claimOnReturn(
   const { shutdown } = host;
   if (shutdown === undefined) return NEVER;
   return new Observable<ShutdownCheck>((subscriber) => {
-    const ending = new AbortController();
-    const { signal } = ending;
-    const timer = clock.setTimeout(() => subscriber.next({ kind: 'unreachable' }), patienceMs);
-    const keepTrying = async () => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    const timer = clock.setTimeout(() => subscriber.next({ kind: 'unreachable' }), startTimeoutMs);
+    const claimWithRetry = async () => {
       for (let attempt = 0; ; attempt += 1) {
         const check = await claim(shutdown, member, signal).catch(() => null);
         if (check !== null) {
@@ -42,10 +42,10 @@ export function claimOnReturn(
         if (check !== null && resources.belonging.lineage !== member.lineage) return;
       }
     };
-    keepTrying().catch((problem) => signal.aborted || subscriber.error(problem));
+    claimWithRetry().catch((problem) => signal.aborted || subscriber.error(problem));
     return () => {
       clock.clearTimeout(timer);
-      ending.abort();
+      controller.abort();
     };
   }).pipe(
     distinctUntilChanged((a, b) => isDeepStrictEqual(a, b)),

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { E2dEntry } from '../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { Member } from '../../machines/facts.ts';
-import { boltBytes } from '../backup/formats/bolt.ts';
+import { expectedDatabaseBytes } from '../backup/formats/bolt.ts';
 import type { OpenSnapshots } from '../backup/snapshots/open-snapshots.ts';
 import { hasConditionalWrites } from '../backup/store/conditional-writes.ts';
 import { saveSnapshot } from '../backup/taking/save-snapshot.ts';
@@ -94,7 +94,7 @@ async function saveStoppedData(
     withHashKv: false,
     signal,
     wallTime: () => clock.wallTime(),
-    drawSuffix: () => randomBytes(3).toString('hex'),
+    randomSuffix: () => randomBytes(3).toString('hex'),
   });
 }
 
@@ -130,7 +130,7 @@ async function sourceOf(database: string, newest: SnapshotRecord): Promise<Snaps
 async function usedBytes(database: string): Promise<number> {
   const file = await openFile(database);
   try {
-    return (await boltBytes(file)) ?? (await file.stat()).size;
+    return (await expectedDatabaseBytes(file)) ?? (await file.stat()).size;
   } finally {
     await file.close();
   }

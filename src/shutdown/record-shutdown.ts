@@ -1,7 +1,7 @@
 import type { NodeEffects } from '../../machines/effects.ts';
 import { shutdownRecordOf } from '../../machines/lifecycle/clean-shutdown.ts';
 import type { StopReport } from '../../machines/shutdown/facts.ts';
-import { storeOf } from '../backup/snapshots/store-of.ts';
+import { requireBackupStore } from '../backup/snapshots/store-of.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { requireQuorumOf } from '../etcd/client/quorum-of.ts';
 import type { NodeResources } from '../runtime/resources.ts';
@@ -22,7 +22,7 @@ const quorumTimeoutMs = 2_500;
  * that answers a linearizable read now has all of our writes, and will report after us.
  */
 export const reportStop: Effect<'reportStop'> = async (resources, request, signal) => {
-  const host = storeOf({ snapshots: resources.host.shutdown ?? null });
+  const host = requireBackupStore({ snapshots: resources.host.shutdown ?? null });
   const report = await reportOf(host, resources.etcd);
   const { objects } = (await host.open(signal)).catalogue.store;
   if (!(await host.hasConditionalWrites(objects, { signal }))) {
@@ -64,7 +64,7 @@ async function reportOf(host: ShutdownHost, etcd: NodeResources['etcd']): Promis
  * tries this, so the last one to finish sees the work of all others.
  */
 export const recordShutdown: Effect<'recordShutdown'> = async (resources, { lineage }, signal) => {
-  const host = storeOf({ snapshots: resources.host.shutdown ?? null });
+  const host = requireBackupStore({ snapshots: resources.host.shutdown ?? null });
   const store = await host.open(signal);
   const data = await host.readStoppedData();
   const end = await readBackupEnd(store, lineage, { signal });

@@ -1,6 +1,6 @@
-import { type E2dEntry, histories } from '../../machines/backup/snapshot-order.ts';
+import { type E2dEntry, snapshotsByLineage } from '../../machines/backup/snapshot-order.ts';
 import type { StopReport } from '../../machines/shutdown/facts.ts';
-import { anyEtcd, BackupReader } from '../backup/snapshots/backup-reader.ts';
+import { anyEtcdVersion, BackupReader } from '../backup/snapshots/backup-reader.ts';
 import type { StoreView } from '../backup/snapshots/open-snapshots.ts';
 import type { Bounds, ObjectStore } from '../backup/store/object-store.ts';
 
@@ -38,9 +38,9 @@ export async function readBackupEnd(
   bounds: Bounds,
 ): Promise<BackupEnd | null> {
   const backup = await BackupReader.open(store, bounds);
-  const [newest] = histories(backup.listing.entries).get(lineage) ?? [];
+  const [newest] = snapshotsByLineage(backup.listing.entries).get(lineage) ?? [];
   if (newest === undefined) return null;
-  const seeker = { lineages: [], etcdVersion: anyEtcd };
+  const seeker = { lineages: [], etcdVersion: anyEtcdVersion };
   const plan = await backup.plan({ kind: 'latest', from: newest.id }, seeker);
   const revision = Math.max(newest.record.revision, plan.revision ?? 0);
   if (plan.kind === 'refusal') return { newest, revision, isRestorable: false };

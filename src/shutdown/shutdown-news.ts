@@ -1,7 +1,7 @@
-import { faultOf } from '../../machines/runtime/params.ts';
+import { toErrorInfo } from '../../machines/runtime/params.ts';
 import { peersWithoutClaim } from '../../machines/shutdown/decisions.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
-import type { News } from '../runtime/news.ts';
+import type { LogEvent } from '../runtime/news.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot'>;
 
@@ -9,7 +9,7 @@ const consequence =
   'Unless another member writes one, new machines will not restore this cluster automatically';
 
 /** Logs whether a stop left a shutdown record, and a start that could not claim it (S29). */
-export function shutdownLogEvents(step: Step): readonly News[] {
+export function shutdownLogEvents(step: Step): readonly LogEvent[] {
   const { event } = step;
   const news = { news: 'cluster.shutdown', rule: 'S29' } as const;
   if (event.type === 'shutdown.checked' && event['check'].kind === 'unreachable') {
@@ -34,7 +34,7 @@ export function shutdownLogEvents(step: Step): readonly News[] {
 
 function failureIn({ event, snapshot: { context } }: Step): string | null {
   if (/^xstate\.error\.actor\.(reportStop|recordShutdown)$/.test(event.type)) {
-    return faultOf(event['error']).message;
+    return toErrorInfo(event['error']).message;
   }
   if (/^timer\.(stopReport|shutdownRecord)Deadline/.test(event.type)) {
     return 'the backup store took too long';

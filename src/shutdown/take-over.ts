@@ -3,7 +3,7 @@ import type { NodeEffects } from '../../machines/effects.ts';
 import { isClaimOf } from '../../machines/lifecycle/clean-shutdown.ts';
 import type { CleanShutdown } from '../../machines/shutdown/facts.ts';
 import { confirmAbsence } from '../backup/restore/confirm-loss.ts';
-import { storeOf } from '../backup/snapshots/store-of.ts';
+import { requireBackupStore } from '../backup/snapshots/store-of.ts';
 import { pause } from '../clock/pause.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { NodeResources } from '../runtime/resources.ts';
@@ -69,7 +69,7 @@ export async function takeOver(
   { shutdown, nodes, revision }: NonNullable<NodeEffects['confirmLoss']['input']['takeover']>,
   signal: AbortSignal,
 ): Promise<void> {
-  const host = storeOf({ snapshots: resources.host.shutdown ?? null });
+  const host = requireBackupStore({ snapshots: resources.host.shutdown ?? null });
   const { lineage, number } = shutdown;
   const found = await readCleanShutdown(host, lineage, signal);
   if (found?.number !== number) throw refusal('the old cluster has run since its shutdown');

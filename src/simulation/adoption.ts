@@ -1,8 +1,8 @@
-import { both, type Inject } from './injection.ts';
+import { combineCleanups, type Inject } from './injection.ts';
 import { simulatedEtcdVersion } from './store/stored-snapshot.ts';
 
 /** The time that the former manager's cluster gets to elect a leader before the first adoption. */
-const formedMs = 4_000;
+const initialElectionMs = 4_000;
 
 /**
  * Another manager starts the cluster, and e2d adopts the running members one after the other. They
@@ -21,16 +21,19 @@ export const adoptMembers: Inject = (world, { forMs }) => {
     const version = simulatedEtcdVersion;
     machine.etcd = world.etcd.start({ disk, host, name, peerUrl, clientUrl, launch, version });
     const adopt = once(machine.holdE2d());
-    time.setTimeout(adopt, formedMs + (index * (forMs - formedMs)) / machines.length);
+    time.setTimeout(
+      adopt,
+      initialElectionMs + (index * (forMs - initialElectionMs)) / machines.length,
+    );
     return adopt;
   });
-  return both(...adoptions);
+  return combineCleanups(...adoptions);
 };
 
-function once(act: () => void): () => void {
+function once(action: () => void): () => void {
   let isDone = false;
   return () => {
-    if (!isDone) act();
+    if (!isDone) action();
     isDone = true;
   };
 }

@@ -12,33 +12,33 @@ export interface CampaignOptions {
 
 /** Runs seeds in worker threads. Results arrive in any order. Rejects if a worker fails. */
 export async function runCampaign({ seeds, workers, onResult }: CampaignOptions) {
-  const left = [...seeds];
+  const remainingSeeds = [...seeds];
   const count = Math.min(workers ?? availableParallelism(), seeds.length);
-  const one = () => workThrough({ next: () => left.shift(), onResult });
-  await Promise.all(Array.from({ length: count }, one));
+  const startWorker = () => runWorker({ next: () => remainingSeeds.shift(), onResult });
+  await Promise.all(Array.from({ length: count }, startWorker));
 }
 
-interface Work {
+interface WorkerOptions {
   readonly next: () => number | undefined;
   readonly onResult: (result: ScenarioResult) => void;
 }
 
-function workThrough({ next, onResult }: Work): Promise<void> {
+function runWorker({ next, onResult }: WorkerOptions): Promise<void> {
   // The worker has the same extension as this file, both in the source and in the bundle.
   const extension = extname(import.meta.url);
   const worker = new Worker(new URL(`./campaign-worker${extension}`, import.meta.url));
   return new Promise<void>((resolve, reject) => {
-    const hand = () => {
+    const sendNextSeed = () => {
       const seed = next();
       if (seed === undefined) resolve();
       else worker.postMessage(seed);
     };
     worker.on('message', (result: ScenarioResult) => {
       onResult(result);
-      hand();
+      sendNextSeed();
     });
     worker.on('error', reject);
     worker.on('exit', () => resolve());
-    hand();
+    sendNextSeed();
   }).finally(() => worker.terminate());
 }

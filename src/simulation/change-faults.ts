@@ -1,6 +1,6 @@
 import { nameOfSegment, parseSegmentName } from '../../machines/backup/chain.ts';
 import type { DrawnFault } from './drawn-fault.ts';
-import { type Inject, nothing } from './injection.ts';
+import { type Inject, noop } from './injection.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { SimulatedStore } from './store/simulated-store.ts';
 import type { StoredSegment } from './store/stored-snapshot.ts';
@@ -19,18 +19,18 @@ export const changeKinds = [
 ] as const;
 
 type ChangeKind = (typeof changeKinds)[number];
-type End = ReturnType<Inject>;
+type FaultCleanup = ReturnType<Inject>;
 
-const operator = '10.0.9.2';
+const operatorAddress = '10.0.9.2';
 /** A fault picks its target from this many of the latest segments. */
-const latestFew = 4;
+const recentSegmentCount = 4;
 
 export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
   /** The e2d that writes the change log, or its whole machine, dies in the middle of a segment. */
   'keeper-killed': onChangeLogWriter((machine, { strength }) => {
     if (strength >= 0.5) return machine.powerOff();
     machine.killE2d();
-    return nothing;
+    return noop;
   }),
   /** The writer is paused while another takes over, and then resumes without knowing that. */
   'keeper-doubled': onChangeLogWriter((machine) => machine.pauseE2d()),
@@ -38,10 +38,13 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
   'watch-overtaken': onChangeLogWriter((machine) => {
     const resume = machine.pauseE2d();
     return () => {
-      const endpoint = machine.world.etcd.endpoint(operator, machine.config.urls.clientAdvertise);
+      const endpoint = machine.world.etcd.endpoint(
+        operatorAddress,
+        machine.config.urls.clientAdvertise,
+      );
       void endpoint
         .compact(1)
-        .catch(nothing)
+        .catch(noop)
         .then(() => endpoint.close())
         .then(resume);
     };
@@ -57,7 +60,7 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
   'segment-missing': onSegment(({ store, key, body }, { strength }) => {
     store.lose(key);
     store.damagedSegments.add(key);
-    if (strength < 0.5) return nothing;
+    if (strength < 0.5) return noop;
     return () => {
       store.put(key, body);
       if (!body.isCut && !body.isForeign) store.damagedSegments.delete(key);
@@ -66,15 +69,15 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
   /** A duplicate, as if another node had uploaded it a second later. */
   'segment-doubled': onSegment(({ store, key, body }) => {
     store.put(
-      renamed(key, ({ seenMs }) => ({ seenMs: seenMs + 1_000 })),
+      renameSegment(key, ({ seenMs }) => ({ seenMs: seenMs + 1_000 })),
       body,
     );
-    return nothing;
+    return noop;
   }),
   'segment-truncated': onSegment(({ store, key, body }) => {
     store.put(key, { ...body, isCut: true });
     store.damagedSegments.add(key);
-    return nothing;
+    return noop;
   }),
   /** A segment of another lineage with the same revisions. It joins or replaces the real one. */
   'segment-foreign': onSegment(({ store, key, body }, { strength }) => {
@@ -82,10 +85,10 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
     const event = { kind: 'put', key: bytes, value: bytes, createRevision: 2, version: 1 } as const;
     const changes = body.changes.map((change) => ({ ...change, events: [event] }));
     const marks = { before: 'f0'.repeat(8), after: 'f1'.repeat(8) };
-    const place = strength < 0.5 ? key : renamed(key, () => marks);
-    store.put(place, { ...body, before: 'f0'.repeat(32), changes, isForeign: true });
-    store.damagedSegments.add(place);
-    return nothing;
+    const targetKey = strength < 0.5 ? key : renameSegment(key, () => marks);
+    store.put(targetKey, { ...body, before: 'f0'.repeat(32), changes, isForeign: true });
+    store.damagedSegments.add(targetKey);
+    return noop;
   }),
 };
 
@@ -95,33 +98,38 @@ export function changeLogWritersIn({ machines }: World): readonly SimulatedMachi
   return machines.filter(({ life }) => life?.node.driver.snapshot.matches(following));
 }
 
-function onChangeLogWriter(act: (machine: SimulatedMachine, fault: DrawnFault) => End): Inject {
+function onChangeLogWriter(
+  action: (machine: SimulatedMachine, fault: DrawnFault) => FaultCleanup,
+): Inject {
   return (world, fault) => {
-    const [keeper] = changeLogWritersIn(world);
-    return keeper === undefined ? null : act(keeper, fault);
+    const [writer] = changeLogWritersIn(world);
+    return writer === undefined ? null : action(writer, fault);
   };
 }
 
-interface Struck {
+interface TargetSegment {
   readonly store: SimulatedStore;
   readonly key: string;
   readonly body: StoredSegment;
 }
 
-function onSegment(act: (struck: Struck, fault: DrawnFault) => End): Inject {
+function onSegment(action: (target: TargetSegment, fault: DrawnFault) => FaultCleanup): Inject {
   return ({ store }, fault) => {
-    const latest = store?.segments.slice(-latestFew) ?? [];
-    const [key, body] = latest[Math.floor(fault.strength * 100) % latestFew] ?? [];
+    const latest = store?.segments.slice(-recentSegmentCount) ?? [];
+    const [key, body] = latest[Math.floor(fault.strength * 100) % recentSegmentCount] ?? [];
     if (store === null || key === undefined || body === undefined) return null;
-    return act({ store, key, body }, fault);
+    return action({ store, key, body }, fault);
   };
 }
 
-type Name = Parameters<typeof nameOfSegment>[0];
+type SegmentNameParts = Parameters<typeof nameOfSegment>[0];
 
-function renamed(key: string, change: (name: Name) => Partial<Name>): string {
-  const folder = key.slice(0, key.lastIndexOf('/') + 1);
-  const name = parseSegmentName(key.slice(folder.length));
+function renameSegment(
+  key: string,
+  change: (name: SegmentNameParts) => Partial<SegmentNameParts>,
+): string {
+  const directory = key.slice(0, key.lastIndexOf('/') + 1);
+  const name = parseSegmentName(key.slice(directory.length));
   if (name === null) throw new Error(`${key} is not a segment`);
-  return `${folder}${nameOfSegment({ ...name, ...change(name) })}`;
+  return `${directory}${nameOfSegment({ ...name, ...change(name) })}`;
 }

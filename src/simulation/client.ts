@@ -19,17 +19,17 @@ export class Client {
   constructor(world: World, random: SeededRandom) {
     this.#world = world;
     this.#random = random;
-    this.#writeLater();
+    this.#scheduleWrite();
   }
 
-  #writeLater(): void {
+  #scheduleWrite(): void {
     const { time, machines, etcd } = this.#world;
     const write = () => {
       const { config } = this.#random.pick(machines);
       const endpoint = etcd.endpoint(clientAddress, config.urls.clientAdvertise);
       void this.#write(endpoint).then(() => {
         endpoint.close();
-        this.#writeLater();
+        this.#scheduleWrite();
       });
     };
     time.setTimeout(write, this.#random.integer(pauseMs.least, pauseMs.most));

@@ -4,7 +4,7 @@ import { type FaultKind, faultKinds } from './faults.ts';
 import { coverByInjectedEvents } from './reach-by-hand.ts';
 
 /** The totals of a campaign. */
-export interface CampaignFigures {
+export interface CampaignTotals {
   readonly seeds: number;
   readonly virtualMs: number;
   readonly faults: Readonly<Partial<Record<FaultKind, number>>>;
@@ -12,11 +12,11 @@ export interface CampaignFigures {
 }
 
 /** Renders the page that shows what a campaign covered and what it missed. */
-export function renderCoveragePage(figures: CampaignFigures, command: string): string {
-  const { seeds, virtualMs, faults, coverage } = figures;
+export function renderCoveragePage(totals: CampaignTotals, command: string): string {
+  const { seeds, virtualMs, faults, coverage } = totals;
   const hours = Math.round(virtualMs / 3_600_000);
   const missed = transitionNames().filter((name) => !(name in coverage.transitions));
-  const byHand = coverByInjectedEvents(coverage.samples, missed);
+  const injectedCoverage = coverByInjectedEvents(coverage.samples, missed);
   const sections = [
     table(
       'Faults',
@@ -37,7 +37,7 @@ export function renderCoveragePage(figures: CampaignFigures, command: string): s
       ['State', 'Reached'],
       stateNames().map((name) => [
         `\`${name}\``,
-        coverage.states[name] ?? (byHand.states.has(name) ? 'injected' : 'by a test'),
+        coverage.states[name] ?? (injectedCoverage.states.has(name) ? 'injected' : 'by a test'),
       ]),
     ),
     table(
@@ -45,7 +45,8 @@ export function renderCoveragePage(figures: CampaignFigures, command: string): s
       ['Transition', 'Taken'],
       transitionNames().map((name) => [
         `\`${name}\``,
-        coverage.transitions[name] ?? (byHand.transitions.has(name) ? 'injected' : 'by a test'),
+        coverage.transitions[name] ??
+          (injectedCoverage.transitions.has(name) ? 'injected' : 'by a test'),
       ]),
     ),
     table(
@@ -76,11 +77,11 @@ export function renderCoveragePage(figures: CampaignFigures, command: string): s
 type Row = readonly (string | number)[];
 
 function table(title: string, head: readonly string[], rows: readonly Row[]): readonly string[] {
-  const line = (cells: Row) => `| ${cells.map((cell) => escaped(String(cell))).join(' | ')} |`;
+  const line = (cells: Row) => `| ${cells.map((cell) => escapeCell(String(cell))).join(' | ')} |`;
   const rule = `| ${head.map((_, index) => (index === 0 ? '---' : '---:')).join(' | ')} |`;
   return [`## ${title}`, '', line(head), rule, ...rows.map(line), ''];
 }
 
-function escaped(cell: string): string {
+function escapeCell(cell: string): string {
   return cell.replaceAll('|', '\\|');
 }

@@ -22,8 +22,8 @@ export class Coverage {
 
   /** Adds the counts and samples of another coverage. */
   add(other: CoverageData): void {
-    for (const name of parts) {
-      for (const [key, count] of Object.entries(other[name])) tally(this[name], key, count);
+    for (const name of counterNames) {
+      for (const [key, count] of Object.entries(other[name])) increment(this[name], key, count);
     }
     for (const [state, sample] of Object.entries(other.samples)) {
       if (!this.samples.has(state)) this.samples.set(state, sample);
@@ -31,50 +31,50 @@ export class Coverage {
   }
 
   data(): CoverageData {
-    const plain = (counts: Counts) => Object.fromEntries([...counts].sort());
+    const toRecord = (counts: Counts) => Object.fromEntries([...counts].sort());
     return {
-      states: plain(this.states),
-      transitions: plain(this.transitions),
-      guardsHeld: plain(this.guardsHeld),
-      guardsFailed: plain(this.guardsFailed),
-      rules: plain(this.rules),
+      states: toRecord(this.states),
+      transitions: toRecord(this.transitions),
+      guardsHeld: toRecord(this.guardsHeld),
+      guardsFailed: toRecord(this.guardsFailed),
+      rules: toRecord(this.rules),
       samples: Object.fromEntries(this.samples),
     };
   }
 }
 
-const parts = ['states', 'transitions', 'guardsHeld', 'guardsFailed', 'rules'] as const;
+const counterNames = ['states', 'transitions', 'guardsHeld', 'guardsFailed', 'rules'] as const;
 /** A `Coverage` as plain data, which can be sent between threads. */
 export type CoverageData = Readonly<
-  Record<(typeof parts)[number], Readonly<Record<string, number>>>
+  Record<(typeof counterNames)[number], Readonly<Record<string, number>>>
 > & { readonly samples: Readonly<Record<string, Checkpoint>> };
 
-export function tally(counts: Counts, key: string, by = 1): void {
+export function increment(counts: Counts, key: string, by = 1): void {
   counts.set(key, (counts.get(key) ?? 0) + by);
 }
 
 /** The action that a marked chart adds to each transition, to report that it was taken. */
-const markAction = 'simulation.mark';
+const transitionCounterAction = 'simulation.mark';
 
 /**
  * Returns copies of the charts that behave the same, but count guard results and mark the
  * transitions that they take.
  */
-export function markedCharts(coverage: Coverage): typeof charts {
-  const mark = (machine: AnyStateMachine, chart: string) => {
+export function instrumentedCharts(coverage: Coverage): typeof charts {
+  const instrument = (machine: AnyStateMachine, chart: string) => {
     const guards = mapValues(machine.implementations.guards as Guards, (guard, name) => {
       const key = `${chart}: ${name}`;
       return (args: unknown, params: unknown) => {
-        const holds = guard(args, params);
-        tally(holds ? coverage.guardsHeld : coverage.guardsFailed, key);
-        return holds;
+        const passed = guard(args, params);
+        increment(passed ? coverage.guardsHeld : coverage.guardsFailed, key);
+        return passed;
       };
     });
-    const marked = machine.provide({ guards });
-    for (const state of statesOf(marked.root)) markTransitions(state);
-    return marked;
+    const instrumented = machine.provide({ guards });
+    for (const state of statesOf(instrumented.root)) instrumentTransitions(state);
+    return instrumented;
   };
-  return mapValues(charts, mark) as typeof charts;
+  return mapValues(charts, instrument) as typeof charts;
 }
 
 type Guards = Readonly<Record<string, (args: unknown, params: unknown) => boolean>>;
@@ -109,16 +109,16 @@ function guardNameOf(guard: unknown): string {
 }
 
 /** Returns a watcher that counts the transitions of marked charts. */
-export function countMarks(coverage: Coverage): ActionWatcher {
+export function transitionCounter(coverage: Coverage): ActionWatcher {
   return ({ type, params }) => {
-    if (type !== markAction) return;
-    const { name, targets } = params as Mark;
-    tally(coverage.transitions, name);
-    for (const target of targets) tally(coverage.states, target);
+    if (type !== transitionCounterAction) return;
+    const { name, targets } = params as TransitionMarker;
+    increment(coverage.transitions, name);
+    for (const target of targets) increment(coverage.states, target);
   };
 }
 
-interface Mark {
+interface TransitionMarker {
   readonly name: string;
   /** The states that the transition enters, including those that it leaves in the same step. */
   readonly targets: readonly string[];
@@ -131,11 +131,11 @@ interface Transition {
   actions: readonly unknown[];
 }
 
-function markTransitions(state: AnyStateNode): void {
+function instrumentTransitions(state: AnyStateNode): void {
   transitionsOf(state).forEach((transition, index) => {
     const targets = transition.target?.flatMap(enteredWith) ?? [];
-    const params: Mark = { name: nameOf(state, transition, index), targets };
-    transition.actions = [...transition.actions, { type: markAction, params }];
+    const params: TransitionMarker = { name: nameOf(state, transition, index), targets };
+    transition.actions = [...transition.actions, { type: transitionCounterAction, params }];
   });
 }
 

@@ -1,6 +1,6 @@
 import type { DrawnFault } from './drawn-fault.ts';
-import { type DiskTrouble, lastIndex } from './etcd/disk.ts';
-import { both, type Inject, machineOf, nothing } from './injection.ts';
+import { type DiskErrorCode, lastIndex } from './etcd/disk.ts';
+import { combineCleanups, type Inject, noop, targetMachine } from './injection.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
 
@@ -16,45 +16,45 @@ export const diskKinds = [
 
 export type DiskKind = (typeof diskKinds)[number];
 
-const troubles: readonly DiskTrouble[] = ['EACCES', 'EROFS', 'EIO'];
+const diskErrors: readonly DiskErrorCode[] = ['EACCES', 'EROFS', 'EIO'];
 /** From this strength on, a fault affects all machines instead of only the drawn ones. */
 const allMachinesStrength = 0.5;
 
 export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
   /** After a power cut, the machines start before their disks are mounted. */
   'disk-late': (world, fault) => {
-    const mounts = struck(world, fault).map((machine) => {
+    const mounts = affectedMachines(world, fault).map((machine) => {
       const start = machine.powerOff();
-      const mount = takeAway(machine, fault);
+      const mount = unmountDisk(machine, fault);
       start();
       return mount;
     });
-    return both(...mounts);
+    return combineCleanups(...mounts);
   },
   /** The disk, a network share, is unavailable for a while. e2d keeps running. */
   'disk-away': (world, fault) =>
-    both(
-      ...struck(world, fault).map((machine) => {
-        const mount = takeAway(machine, fault);
+    combineCleanups(
+      ...affectedMachines(world, fault).map((machine) => {
+        const mount = unmountDisk(machine, fault);
         machine.killEtcd();
         return mount;
       }),
     ),
   /** The data of one node, or of all nodes, is deleted while e2d runs. */
   'data-removed': (world, fault) => {
-    const isOfAll = fault.strength >= allMachinesStrength;
-    const machines = isOfAll ? world.machines : [machineOf(world, fault)];
-    if (!isOfAll && !machines.every((machine) => world.maySpareDiskOf(machine))) return null;
+    const affectsAll = fault.strength >= allMachinesStrength;
+    const machines = affectsAll ? world.machines : [targetMachine(world, fault)];
+    if (!affectsAll && !machines.every((machine) => world.canLoseDiskOf(machine))) return null;
     for (const machine of machines) {
-      world.noteLoss(machine);
+      world.recordDiskLoss(machine);
       machine.disk.wipe();
     }
     for (const machine of machines) machine.killEtcd();
-    return nothing;
+    return noop;
   },
   /** One disk is rolled back to its state at the start of the fault. */
   'disk-old': (world, fault) => {
-    const machine = machineOf(world, fault);
+    const machine = targetMachine(world, fault);
     const copy = machine.disk.copy();
     const { data: older } = copy;
     if (older === null) return null;
@@ -63,8 +63,8 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
       if (older.clusterId !== world.clusterIds.at(-1)) return;
       const { reach } = machine;
       // e2d cannot detect the loss of entries written since it last recorded the log position.
-      const isKnown = reach?.memberId === older.memberId && lastIndex(older) < reach.index;
-      if (!(isKnown ? world.maySpareDiskOf(machine) : world.mayForget(machine))) return;
+      const isDetectable = reach?.memberId === older.memberId && lastIndex(older) < reach.index;
+      if (!(isDetectable ? world.canLoseDiskOf(machine) : world.canRollBackDisk(machine))) return;
       const start = machine.powerOff();
       const { data } = machine.disk;
       machine.dataLost = true;
@@ -75,8 +75,8 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
   'disk-trouble': (world, fault) => {
     const { strength } = fault;
     const trouble =
-      troubles[Math.floor(strength * 10 * troubles.length) % troubles.length] ?? 'EIO';
-    const machines = struck(world, fault);
+      diskErrors[Math.floor(strength * 10 * diskErrors.length) % diskErrors.length] ?? 'EIO';
+    const machines = affectedMachines(world, fault);
     for (const machine of machines) {
       machine.disk.trouble = trouble;
       machine.killEtcd();
@@ -102,7 +102,7 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
         machine.reach = reach;
         machine.lastSeen = lastSeen;
       }
-      world.noteRollBack(copiedAtMs);
+      world.recordRollback(copiedAtMs);
       for (const start of starts) start();
     };
   },
@@ -112,12 +112,15 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
  * Unmounts a machine's disk, which holds e2d's own files in half of the cases. Returns a function
  * that mounts it again.
  */
-function takeAway(machine: SimulatedMachine, { strength }: DrawnFault): () => void {
+function unmountDisk(machine: SimulatedMachine, { strength }: DrawnFault): () => void {
   if (machine.disk.isMounted) machine.isStateOnDisk = (strength * 10) % 1 < 0.5;
   return machine.disk.unmount();
 }
 
-function struck(world: World, { machines, strength }: DrawnFault): readonly SimulatedMachine[] {
+function affectedMachines(
+  world: World,
+  { machines, strength }: DrawnFault,
+): readonly SimulatedMachine[] {
   if (strength >= allMachinesStrength) return world.machines;
   return world.machines.filter((_, index) => machines.includes(index));
 }

@@ -1,14 +1,14 @@
 import { changeKinds } from './change-faults.ts';
 import type { Fault, FaultKind } from './faults.ts';
 import { faultKinds } from './faults.ts';
-import { orderKinds } from './order-faults.ts';
+import { requestFaultKinds } from './order-faults.ts';
 import { SeededRandom } from './seeded-random.ts';
-import type { ClusterDraft } from './world.ts';
+import type { ClusterSettings } from './world.ts';
 
 /** The run that a seed determines: a cluster and its faults. */
 export interface Scenario {
   readonly seed: number;
-  readonly draft: ClusterDraft;
+  readonly draft: ClusterSettings;
   readonly faults: readonly Fault[];
 }
 
@@ -19,16 +19,16 @@ export const healAtMs = 150_000;
 
 export function drawScenario(seed: number, kinds: readonly FaultKind[] = faultKinds): Scenario {
   const random = new SeededRandom(seed);
-  const draft = drawDraft(random);
+  const draft = drawClusterSettings(random);
   const scenario = { seed, draft, faults: drawFaults(random, draft, kinds) };
-  const withChanges = drawChanges(random, scenario, kinds);
+  const withChanges = drawContinuousBackup(random, scenario, kinds);
   const choice = { size: draft.size, drawn: kinds };
   const added = [...drawDamage(random, choice), ...drawAdoption(random, withChanges, choice)];
   const faults = [...withChanges.faults, ...added].sort((a, b) => a.atMs - b.atMs);
   return { ...withChanges, faults };
 }
 
-function drawDamage(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
+function drawDamage(random: SeededRandom, { size, drawn }: DrawOptions): readonly Fault[] {
   if (!drawn.includes('database-damaged') || !random.chance(0.2)) return [];
   return [drawFault(random, { kind: 'database-damaged', size, fromMs: 20_000 })];
 }
@@ -37,17 +37,17 @@ function drawDamage(random: SeededRandom, { size, drawn }: Choice): readonly Fau
 function drawAdoption(
   random: SeededRandom,
   { faults }: Scenario,
-  choice: Choice,
+  choice: DrawOptions,
 ): readonly Fault[] {
-  const calmMs = Math.min(20_000, ...faults.map(({ atMs }) => atMs));
-  if (!choice.drawn.includes('members-adopted') || calmMs < 12_000 || !random.chance(0.3))
+  const faultFreeMs = Math.min(20_000, ...faults.map(({ atMs }) => atMs));
+  if (!choice.drawn.includes('members-adopted') || faultFreeMs < 12_000 || !random.chance(0.3))
     return [];
   const fault = drawFault(random, { kind: 'members-adopted', size: choice.size, fromMs: 0 });
-  return [{ ...fault, atMs: 0, forMs: calmMs - 4_000 }];
+  return [{ ...fault, atMs: 0, forMs: faultFreeMs - 4_000 }];
 }
 
 /** Enables continuous backup for most clusters with a backup store, and draws its faults. */
-function drawChanges(
+function drawContinuousBackup(
   random: SeededRandom,
   scenario: Scenario,
   drawn: readonly FaultKind[],
@@ -59,20 +59,22 @@ function drawChanges(
     fullIntervalMs: random.pick([40_000, 86_400_000]),
   };
   if (snapshots === null || random.chance(0.4)) return scenario;
-  const kinds = ofChanges.filter((kind) => drawn.includes(kind));
+  const kinds = changeLogFaultKinds.filter((kind) => drawn.includes(kind));
   const count = kinds.length === 0 ? 0 : random.integer(1, 4);
-  const own = Array.from({ length: count }, () =>
+  const changeLogFaults = Array.from({ length: count }, () =>
     drawFault(random, { kind: random.pick(kinds), size, fromMs: 20_000 }),
   );
   // Damage to the change log only shows in a restore.
-  const lost = own
+  const followUps = changeLogFaults
     .slice(0, 1)
     .flatMap((fault) => drawFollowUpFault(random, fault, { size, drawn }));
-  const faults = [...scenario.faults, ...own, ...lost].sort((a, b) => a.atMs - b.atMs);
+  const faults = [...scenario.faults, ...changeLogFaults, ...followUps].sort(
+    (a, b) => a.atMs - b.atMs,
+  );
   return { seed, draft: { ...draft, snapshots: { ...snapshots, changes } }, faults };
 }
 
-function drawDraft(random: SeededRandom): ClusterDraft {
+function drawClusterSettings(random: SeededRandom): ClusterSettings {
   return {
     size: random.pick([1, 3, 3, 3, 3, 5, 5, 5]),
     healthCheckTimeoutMs: random.pick([5_000, 10_000, 20_000]),
@@ -84,7 +86,7 @@ function drawDraft(random: SeededRandom): ClusterDraft {
   };
 }
 
-function drawSnapshots(random: SeededRandom): ClusterDraft['snapshots'] {
+function drawSnapshots(random: SeededRandom): ClusterSettings['snapshots'] {
   return {
     intervalMs: random.pick([5_000, 10_000, 30_000]),
     restorePolicy: random.pick(['auto', 'auto', 'manual']),
@@ -95,7 +97,7 @@ function drawSnapshots(random: SeededRandom): ClusterDraft['snapshots'] {
 }
 
 /** Faults that need a backup store. */
-const ofStore: readonly FaultKind[] = [
+const backupStoreFaultKinds: readonly FaultKind[] = [
   'store-down',
   'store-slow',
   'store-flaky',
@@ -110,11 +112,11 @@ const ofStore: readonly FaultKind[] = [
 ];
 
 /** Operator requests. They are drawn separately, so that most clusters get none. */
-const operatorRequestKinds: readonly FaultKind[] = orderKinds;
+const operatorRequestKinds: readonly FaultKind[] = requestFaultKinds;
 
-const ofChanges: readonly FaultKind[] = changeKinds;
+const changeLogFaultKinds: readonly FaultKind[] = changeKinds;
 
-const ofTls: readonly FaultKind[] = ['authority-change', 'tls-migration'];
+const tlsFaultKinds: readonly FaultKind[] = ['authority-change', 'tls-migration'];
 
 /** These are drawn last, so that they leave the other faults of a seed unchanged. */
 const drawnLast: readonly FaultKind[] = ['database-damaged', 'members-adopted'];
@@ -123,18 +125,23 @@ const drawnLast: readonly FaultKind[] = ['database-damaged', 'members-adopted'];
 const newMachineFaultKinds: readonly FaultKind[] = ['machines-cloned'];
 
 /** Faults that lose the whole cluster, so that a restore must follow. */
-const losses = ['total-loss', 'total-loss', 'operator-restore', 'operator-rebuild'] as const;
+const clusterLossKinds = [
+  'total-loss',
+  'total-loss',
+  'operator-restore',
+  'operator-rebuild',
+] as const;
 
 /** Follow-up faults to draw soon after another one ends. Neither reveals much alone. */
-const sequels: Readonly<Partial<Record<FaultKind, readonly FaultKind[]>>> = {
+const followUpKinds: Readonly<Partial<Record<FaultKind, readonly FaultKind[]>>> = {
   'cluster-rolled-back': ['total-loss'],
   'clock-far': ['total-loss', 'operator-restore'],
   'database-full': ['total-loss'],
-  ...Object.fromEntries(ofChanges.map((kind) => [kind, ['total-loss']])),
+  ...Object.fromEntries(changeLogFaultKinds.map((kind) => [kind, ['total-loss']])),
 };
 
 /** Faults for the last machine of a wave, while it is the only one running. */
-const waveEndFaultKinds: readonly FaultKind[] = [
+const lastMachineFaultKinds: readonly FaultKind[] = [
   'data-removed',
   'disk-away',
   'disk-late',
@@ -144,67 +151,67 @@ const waveEndFaultKinds: readonly FaultKind[] = [
 /** Draws the faults of a seed. Each seed omits some kinds and draws the others more often. */
 function drawFaults(
   random: SeededRandom,
-  { size, snapshots }: ClusterDraft,
+  { size, snapshots }: ClusterSettings,
   drawn: readonly FaultKind[],
 ): readonly Fault[] {
-  const sensible = drawn.filter(
+  const applicable = drawn.filter(
     (kind) =>
       !drawnLast.includes(kind) &&
-      !ofTls.includes(kind) &&
+      !tlsFaultKinds.includes(kind) &&
       !operatorRequestKinds.includes(kind) &&
-      !ofChanges.includes(kind) &&
-      (snapshots !== null || !ofStore.includes(kind)),
+      !changeLogFaultKinds.includes(kind) &&
+      (snapshots !== null || !backupStoreFaultKinds.includes(kind)),
   );
-  const mix = sensible.filter(() => random.chance(0.35));
-  const kinds: readonly FaultKind[] = mix.length === 0 ? sensible : mix;
+  const mix = applicable.filter(() => random.chance(0.35));
+  const kinds: readonly FaultKind[] = mix.length === 0 ? applicable : mix;
   const beginMs = random.pick([0, 0, 5_000, 20_000]);
   const count = kinds.length === 0 ? 0 : random.integer(3, 18);
   const isLost = snapshots !== null && random.chance(0.5);
-  const wanted = Array.from({ length: count }, (_, at) =>
-    at === 0 && isLost ? random.pick(losses) : random.pick(kinds),
+  const selectedKinds = Array.from({ length: count }, (_, at) =>
+    at === 0 && isLost ? random.pick(clusterLossKinds) : random.pick(kinds),
   );
-  const faults = wanted.map((kind, at) => {
+  const faults = selectedKinds.map((kind, at) => {
     const fromMs = at === 0 && isLost ? 30_000 : beginMs;
     return drawFault(random, { kind, size, fromMs });
   });
   const others = [
-    ...faults.flatMap((fault) => drawFollowUpFault(random, fault, { size, drawn: sensible })),
-    ...drawWave(random, { size, drawn: sensible }),
+    ...faults.flatMap((fault) => drawFollowUpFault(random, fault, { size, drawn: applicable })),
+    ...drawRollingOutage(random, { size, drawn: applicable }),
     ...drawTlsChange(random, { size, drawn }),
     ...drawOperatorRequests(random, { size, drawn }),
   ];
   return [...faults, ...others].sort((a, b) => a.atMs - b.atMs);
 }
 
-interface Wanted {
+interface FaultSpec {
   readonly kind: FaultKind;
   readonly size: number;
   readonly fromMs: number;
 }
 
-function drawFault(random: SeededRandom, { kind, size, fromMs }: Wanted): Fault {
+function drawFault(random: SeededRandom, { kind, size, fromMs }: FaultSpec): Fault {
   const drawnMs = random.integer(fromMs, healAtMs - 10_000);
   const atMs = newMachineFaultKinds.includes(kind) ? 0 : drawnMs;
-  const longest = Math.min(random.pick([3_000, 15_000, 60_000]), healAtMs - atMs);
-  const order = shuffled(random, size);
+  const maxDurationMs = Math.min(random.pick([3_000, 15_000, 60_000]), healAtMs - atMs);
+  const order = shuffledIndexes(random, size);
   const involved = random.integer(1, Math.max(1, size - 1));
   return {
     kind,
     atMs,
-    forMs: random.integer(500, Math.max(500, longest)),
+    forMs: random.integer(500, Math.max(500, maxDurationMs)),
     machines: order.slice(0, involved),
     strength: random.next(),
   };
 }
 
 /** Returns the indexes of all machines in random order. */
-function shuffled(random: SeededRandom, size: number): readonly number[] {
+function shuffledIndexes(random: SeededRandom, size: number): readonly number[] {
   return Array.from({ length: size }, (_, index) => ({ index, key: random.next() }))
     .sort((a, b) => a.key - b.key)
     .map(({ index }) => index);
 }
 
-interface Choice {
+interface DrawOptions {
   readonly size: number;
   readonly drawn: readonly FaultKind[];
 }
@@ -212,9 +219,9 @@ interface Choice {
 function drawFollowUpFault(
   random: SeededRandom,
   first: Fault,
-  { size, drawn }: Choice,
+  { size, drawn }: DrawOptions,
 ): readonly Fault[] {
-  const kinds = (sequels[first.kind] ?? []).filter((kind) => drawn.includes(kind));
+  const kinds = (followUpKinds[first.kind] ?? []).filter((kind) => drawn.includes(kind));
   const atMs = first.atMs + first.forMs + random.integer(2_000, 20_000);
   if (kinds.length === 0 || atMs > healAtMs - 10_000 || random.chance(0.25)) return [];
   const kind = random.pick(kinds);
@@ -225,14 +232,17 @@ function drawFollowUpFault(
  * Draws a CA rotation or a TLS migration. These are drawn separately, because they take a minute
  * and most clusters should have neither.
  */
-function drawTlsChange(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
-  const kinds = ofTls.filter((kind) => drawn.includes(kind));
+function drawTlsChange(random: SeededRandom, { size, drawn }: DrawOptions): readonly Fault[] {
+  const kinds = tlsFaultKinds.filter((kind) => drawn.includes(kind));
   if (kinds.length === 0 || random.chance(0.7)) return [];
   const fault = drawFault(random, { kind: random.pick(kinds), size, fromMs: 0 });
   return [{ ...fault, atMs: random.integer(20_000, 90_000) }];
 }
 
-function drawOperatorRequests(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
+function drawOperatorRequests(
+  random: SeededRandom,
+  { size, drawn }: DrawOptions,
+): readonly Fault[] {
   const kinds = operatorRequestKinds.filter((kind) => drawn.includes(kind));
   if (kinds.length === 0 || random.chance(0.7)) return [];
   const fault = drawFault(random, { kind: random.pick(kinds), size, fromMs: 20_000 });
@@ -243,12 +253,12 @@ function drawOperatorRequests(random: SeededRandom, { size, drawn }: Choice): re
  * Draws a wave: the machines go down one by one, and return in the same order. The first to return
  * lacks what the others wrote without it, and finds only the last one running.
  */
-function drawWave(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
-  const ends = waveEndFaultKinds.filter((kind) => drawn.includes(kind));
+function drawRollingOutage(random: SeededRandom, { size, drawn }: DrawOptions): readonly Fault[] {
+  const ends = lastMachineFaultKinds.filter((kind) => drawn.includes(kind));
   if (size === 1 || !drawn.includes('machine-away') || random.chance(0.7)) return [];
   const startMs = random.integer(20_000, 60_000);
   const stepMs = random.integer(2_000, 8_000);
-  const order = shuffled(random, size);
+  const order = shuffledIndexes(random, size);
   const faults = order.map((index, at): Fault => {
     const isLast = at === size - 1;
     return {

@@ -4,11 +4,11 @@ import { tlsMigration } from './certificates/tls-migration.ts';
 import { changeFaults, changeKinds } from './change-faults.ts';
 import { diskFaults, diskKinds } from './disk-faults.ts';
 import type { DrawnFault } from './drawn-fault.ts';
-import { both, machineOf, nothing } from './injection.ts';
-import { lastingFaults, lastingKinds } from './lasting-faults.ts';
+import { combineCleanups, noop, targetMachine } from './injection.ts';
+import { persistentFaultKinds, persistentFaults } from './lasting-faults.ts';
 import type { Links } from './links.ts';
 import { neighbourFaults, neighbourKinds } from './neighbour-faults.ts';
-import { orderFaults, orderKinds } from './order-faults.ts';
+import { requestFaultKinds, requestFaults } from './order-faults.ts';
 import { recoveryFaults, recoveryKinds } from './recovery-faults.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
@@ -51,11 +51,11 @@ export const faultKinds = [
   ...recoveryKinds,
   ...diskKinds,
   ...neighbourKinds,
-  ...lastingKinds,
+  ...persistentFaultKinds,
   'clock-far',
   'authority-change',
   'tls-migration',
-  ...orderKinds,
+  ...requestFaultKinds,
   ...changeKinds,
   'database-damaged',
   'members-adopted',
@@ -74,7 +74,7 @@ export function inject(world: World, fault: Fault): (() => void) | null {
   return injections[fault.kind](world, fault);
 }
 
-const refusals = ['bad-flags', 'newer-data', 'port-taken', 'data-dir-permissions'] as const;
+const launchFailures = ['bad-flags', 'newer-data', 'port-taken', 'data-dir-permissions'] as const;
 
 const injections: Readonly<Record<FaultKind, Inject>> = {
   'message-loss': onLinks(({ strength }) => ({ lossRate: 0.05 + strength * 0.45 })),
@@ -82,36 +82,36 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   'message-duplication': onLinks(({ strength }) => ({ duplicateRate: 0.1 + strength * 0.8 })),
   'message-reordering': onLinks(({ strength }) => ({ jitterMs: 20 + strength * 500 })),
   'partition-halves': (world, { machines }) => {
-    const some = addressesOf(world, machines);
-    const rest = allAddresses(world).filter((address) => !some.includes(address));
-    return both(world.links.cut(some, rest), world.links.cut(rest, some));
+    const selected = addressesOf(world, machines);
+    const rest = allAddresses(world).filter((address) => !selected.includes(address));
+    return combineCleanups(world.links.cut(selected, rest), world.links.cut(rest, selected));
   },
   'partition-isolated': (world, fault) => {
-    const one = [machineOf(world, fault).address];
+    const one = [targetMachine(world, fault).address];
     const rest = allAddresses(world).filter((address) => !one.includes(address));
-    return both(world.links.cut(one, rest), world.links.cut(rest, one));
+    return combineCleanups(world.links.cut(one, rest), world.links.cut(rest, one));
   },
   'partition-pair': (world, { machines }) => {
     const [one = '', other = ''] = addressesOf(world, machines);
-    return both(world.links.cut([one], [other]), world.links.cut([other], [one]));
+    return combineCleanups(world.links.cut([one], [other]), world.links.cut([other], [one]));
   },
   'partition-one-way': (world, fault) => {
-    const one = [machineOf(world, fault).address];
+    const one = [targetMachine(world, fault).address];
     const rest = allAddresses(world).filter((address) => !one.includes(address));
     return fault.strength < 0.5 ? world.links.cut(one, rest) : world.links.cut(rest, one);
   },
   'crash-e2d': onMachine((machine) => {
     machine.killE2d();
-    return nothing;
+    return noop;
   }),
   'crash-etcd': onMachine((machine) => {
     machine.killEtcd();
-    return nothing;
+    return noop;
   }),
   'crash-both': onMachine((machine) => {
     machine.killE2d();
     machine.killEtcd();
-    return nothing;
+    return noop;
   }),
   'crash-at-effect': onMachine((machine, { strength }) => {
     const when = strength < 0.5 ? 'before' : 'after';
@@ -122,11 +122,11 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   }),
   'power-cycle': (world) => {
     const starts = world.machines.map((machine) => machine.powerOff());
-    return both(...starts);
+    return combineCleanups(...starts);
   },
   'pause-e2d': onMachine((machine) => machine.pauseE2d()),
   'pause-etcd': onMachine((machine) => machine.pauseEtcd()),
-  'pause-both': onMachine((machine) => both(machine.pauseE2d(), machine.pauseEtcd())),
+  'pause-both': onMachine((machine) => combineCleanups(machine.pauseE2d(), machine.pauseEtcd())),
   'loop-stall': onMachine((machine, { strength }) => {
     const resume = machine.pauseE2d();
     machine.world.time.setTimeout(resume, 300 + strength * 4_000);
@@ -150,13 +150,13 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   }),
   'clock-jump': onMachine((machine, { strength }) => {
     shiftClock(machine, (strength - 0.5) * 7_200_000);
-    return nothing;
+    return noop;
   }),
   'clock-far': onMachine((machine, { strength }) => {
-    const offMs = strength < 0.75 ? farMs : -farMs;
-    shiftClock(machine, offMs);
+    const skewMs = strength < 0.75 ? largeClockSkewMs : -largeClockSkewMs;
+    shiftClock(machine, skewMs);
     machine.killE2d();
-    return () => shiftClock(machine, -offMs);
+    return () => shiftClock(machine, -skewMs);
   }),
   'clock-drift': onMachine((machine, { strength }) => {
     machine.clockRate = 0.9 + strength * 0.2;
@@ -192,14 +192,15 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   'etcd-refuses': onMachine((machine, { strength }) => {
     machine.killE2d();
     machine.killEtcd();
-    machine.launchEnds = refusals[Math.floor(strength * refusals.length)] ?? 'bad-flags';
+    machine.launchEnds =
+      launchFailures[Math.floor(strength * launchFailures.length)] ?? 'bad-flags';
     return () => {
       machine.launchEnds = null;
       machine.killE2d();
     };
   }),
   'wrong-size': (world, fault) => {
-    const machine = machineOf(world, fault);
+    const machine = targetMachine(world, fault);
     machine.wrongSize = world.machines.length === 3 ? 5 : 3;
     machine.killE2d();
     return () => {
@@ -211,11 +212,11 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
     const lost = world.machines.filter((_, index) => machines.includes(index));
     const starts = lost.map((machine) => {
       const start = machine.powerOff();
-      world.noteLoss(machine);
+      world.recordDiskLoss(machine);
       machine.disk.wipe();
       return start;
     });
-    return both(...starts);
+    return combineCleanups(...starts);
   },
   'operator-stop': onMachine((machine) => machine.stopService(false)),
   'operator-hurry': onMachine((machine) => machine.stopService(true)),
@@ -223,17 +224,17 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   ...recoveryFaults,
   ...diskFaults,
   ...neighbourFaults,
-  ...lastingFaults,
+  ...persistentFaults,
   'authority-change': caRotationFault,
   'tls-migration': tlsMigration,
-  ...orderFaults,
+  ...requestFaults,
   ...changeFaults,
   'database-damaged': damageDatabases,
   'members-adopted': adoptMembers,
 };
 
 /** 400 days, as with a clock without a battery or one that was set wrongly. */
-const farMs = 400 * 86_400_000;
+const largeClockSkewMs = 400 * 86_400_000;
 
 function shiftClock(machine: SimulatedMachine, byMs: number): void {
   machine.wallSkewMs += byMs;
@@ -244,8 +245,10 @@ function onLinks(effectOf: (fault: Fault) => Parameters<Links['add']>[0]): Injec
   return ({ links }, fault) => links.add(effectOf(fault));
 }
 
-function onMachine(act: (machine: SimulatedMachine, fault: Fault) => (() => void) | null): Inject {
-  return (world, fault) => act(machineOf(world, fault), fault);
+function onMachine(
+  action: (machine: SimulatedMachine, fault: Fault) => (() => void) | null,
+): Inject {
+  return (world, fault) => action(targetMachine(world, fault), fault);
 }
 
 /** Stops a machine, which returns with its disk lost or damaged. It may keep its identity. */
@@ -254,8 +257,8 @@ function loseDisk(
   fault: Fault,
   lose: (disk: SimulatedMachine['disk']) => void,
 ): (() => void) | null {
-  const machine = machineOf(world, fault);
-  if (!world.maySpareDiskOf(machine)) return null;
+  const machine = targetMachine(world, fault);
+  if (!world.canLoseDiskOf(machine)) return null;
   const start = machine.powerOff();
   machine.dataLost = true;
   machine.isDamageHidden = fault.strength > 0.5;
@@ -270,17 +273,17 @@ function loseDisk(
  * the damage shows only when etcd opens them.
  */
 function damageDatabases(world: World, { machines, strength }: Fault): (() => void) | null {
-  const struck = world.machines
+  const affected = world.machines
     .filter((_, index) => strength >= 0.7 || machines.includes(index))
     .filter(({ disk }) => disk.isMounted && disk.state === 'readable');
-  const starts = struck.map((machine) => {
+  const starts = affected.map((machine) => {
     const start = machine.powerOff();
-    world.noteLoss(machine);
+    world.recordDiskLoss(machine);
     machine.isDamageHidden = true;
     machine.disk.corrupt();
     return start;
   });
-  return starts.length === 0 ? null : both(...starts);
+  return starts.length === 0 ? null : combineCleanups(...starts);
 }
 
 function addressesOf({ machines }: World, indexes: readonly number[]): readonly string[] {

@@ -65,22 +65,25 @@ export class GossipNetwork {
    * if the link is cut.
    */
   connect(client: Listener, to: SocketAddress, handlers: StreamHandlers): ByteStream {
-    const near = new SimulatedStream(this, client, handlers);
+    const clientStream = new SimulatedStream(this, client, handlers);
     this.carry(client.address, to, () => {
-      if (near.closed) return;
+      if (clientStream.closed) return;
       const server = this.#listeners.get(formatAddress(to));
       if (server === undefined) {
-        this.carry(to, client.address, () => near.fail('connection refused'));
+        this.carry(to, client.address, () => clientStream.fail('connection refused'));
         return;
       }
       server.time.whenRunning(() => {
-        const far = new SimulatedStream(this, server, noHandlers);
-        far.join(near);
-        far.handlers = server.handlers.onStream(far, { addr: client.address.addr, port: 1 });
-        near.join(far);
+        const remoteStream = new SimulatedStream(this, server, noHandlers);
+        remoteStream.join(clientStream);
+        remoteStream.handlers = server.handlers.onStream(remoteStream, {
+          addr: client.address.addr,
+          port: 1,
+        });
+        clientStream.join(remoteStream);
       });
     });
-    return near;
+    return clientStream;
   }
 
   /** Calls `arrive` after the latency between two addresses, unless the link is cut. */
@@ -135,7 +138,7 @@ class SimulatedStream implements ByteStream {
   closed = false;
   readonly #network: GossipNetwork;
   readonly #owner: Listener;
-  readonly #early: Uint8Array[] = [];
+  readonly #pendingWrites: Uint8Array[] = [];
   #peer: SimulatedStream | undefined;
   #inFlight: Promise<void> = Promise.resolve();
 
@@ -148,13 +151,14 @@ class SimulatedStream implements ByteStream {
 
   join(peer: SimulatedStream): void {
     this.#peer = peer;
-    for (const bytes of this.#early.splice(0)) this.#toPeer((far) => far.#receive(bytes));
+    for (const bytes of this.#pendingWrites.splice(0))
+      this.#sendToPeer((remoteStream) => remoteStream.#receive(bytes));
   }
 
   write(bytes: Uint8Array): void {
     if (this.closed) return;
-    if (this.#peer === undefined) this.#early.push(bytes);
-    else this.#toPeer((far) => far.#receive(bytes));
+    if (this.#peer === undefined) this.#pendingWrites.push(bytes);
+    else this.#sendToPeer((remoteStream) => remoteStream.#receive(bytes));
   }
 
   end(): void {
@@ -164,15 +168,15 @@ class SimulatedStream implements ByteStream {
   destroy(): void {
     if (this.closed) return;
     this.#close();
-    this.#toPeer((far) => far.fail());
+    this.#sendToPeer((remoteStream) => remoteStream.fail());
     this.#owner.time.setTimeout(() => this.handlers.onClose(), 0);
   }
 
   /** Closes this end because the other end is gone or never existed. */
-  fail(problem?: string): void {
+  fail(error?: string): void {
     if (this.closed) return;
     this.#close();
-    this.#owner.time.whenRunning(() => this.handlers.onClose(problem));
+    this.#owner.time.whenRunning(() => this.handlers.onClose(error));
   }
 
   #close(): void {
@@ -185,14 +189,14 @@ class SimulatedStream implements ByteStream {
     this.#owner.time.whenRunning(() => this.handlers.onData(bytes));
   }
 
-  #toPeer(arrive: (far: SimulatedStream) => void): void {
-    const far = this.#peer;
-    if (far === undefined) return;
+  #sendToPeer(arrive: (remoteStream: SimulatedStream) => void): void {
+    const remoteStream = this.#peer;
+    if (remoteStream === undefined) return;
     const before = this.#inFlight;
     this.#inFlight = new Promise((arrived) => {
-      this.#network.carry(this.#owner.address, far.#owner.address, () => {
+      this.#network.carry(this.#owner.address, remoteStream.#owner.address, () => {
         void before.then(() => {
-          arrive(far);
+          arrive(remoteStream);
           arrived();
         });
       });

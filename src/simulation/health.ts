@@ -6,7 +6,7 @@ import type { World } from './world.ts';
  * The longest time that a chart may go without a step. No state waits for more than a minute
  * before it checks something again.
  */
-const longestSilenceMs = 70_000;
+const maxIdleMs = 70_000;
 
 /**
  * Tells whether a node is expected to become healthy. It is not when its machine or its e2d is
@@ -45,8 +45,9 @@ export function servingMachines(world: World): readonly SimulatedMachine[] {
     const { ids, quorum } = votersOf(world, clusterId);
     const voters = processes.flatMap((process) => {
       const machine = world.machines.find(({ etcd }) => etcd?.pid === process.pid);
-      const votes = machine !== undefined && !process.paused && ids.includes(process.memberId);
-      return votes ? [{ ...process, machine }] : [];
+      const isActiveVoter =
+        machine !== undefined && !process.paused && ids.includes(process.memberId);
+      return isActiveVoter ? [{ ...process, machine }] : [];
     });
     return voters
       .filter(({ role }) => role === 'leader')
@@ -98,5 +99,5 @@ export function reportsHealthy(machine: SimulatedMachine): boolean {
 /** Tells whether e2d does not run, or its event loop hangs. */
 export function isUnresponsive({ life }: SimulatedMachine): boolean {
   const lastMs = life?.entries.at(-1)?.atMs ?? 0;
-  return life === null || life.time.nowMs() - lastMs > longestSilenceMs;
+  return life === null || life.time.nowMs() - lastMs > maxIdleMs;
 }

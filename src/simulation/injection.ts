@@ -5,10 +5,10 @@ import type { World } from './world.ts';
 /** Starts a fault. Returns a function that ends it, or null if the fault is not possible now. */
 export type Inject = (world: World, fault: DrawnFault) => (() => void) | null;
 
-export const nothing = () => undefined;
+export const noop = () => undefined;
 
 /** Returns the target of a fault that affects one machine. */
-export function machineOf(
+export function targetMachine(
   { machines }: World,
   { machines: [first = 0] }: DrawnFault,
 ): SimulatedMachine {
@@ -17,8 +17,8 @@ export function machineOf(
   return machine;
 }
 
-export function both(...ends: readonly (() => void)[]): () => void {
+export function combineCleanups(...cleanups: readonly (() => void)[]): () => void {
   return () => {
-    for (const end of ends) end();
+    for (const cleanup of cleanups) cleanup();
   };
 }

@@ -7,7 +7,7 @@ import type { EtcdEndpoint, WatchOptions } from '../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { EtcdFault } from '../etcd/client/etcd-fault.ts';
 import { createGossip } from '../gossip/gossip.ts';
-import { actingActors } from '../node/actors.ts';
+import { activeNodeActors } from '../node/actors.ts';
 import { type ComposedNode, composeNode } from '../node/compose.ts';
 import { settingsOf } from '../node/node-settings.ts';
 import { PeerGossip, poolConfig } from '../peers/peer-gossip.ts';
@@ -20,7 +20,7 @@ import { SimulatedHost } from './simulated-host.ts';
 import { schedulerOn } from './time-scheduler.ts';
 
 /** The endpoint methods that change the cluster. All others only read. */
-const writes: readonly (keyof EtcdEndpoint)[] = [
+const mutatingMethods: readonly (keyof EtcdEndpoint)[] = [
   'addLearner',
   'addMember',
   'promote',
@@ -35,16 +35,16 @@ const writes: readonly (keyof EtcdEndpoint)[] = [
 type PublishRequest = NodeEffects['publishEndpoints']['input'];
 
 /** The interval at which the real publisher checks the published endpoints. */
-const publishEveryMs = 60_000;
+const publishIntervalMs = 60_000;
 
 /** The delay of a late answer. */
-const lateMs = { least: 50, most: 3_000 };
+const lateReplyMs = { least: 50, most: 3_000 };
 
 /**
  * One e2d process on a simulated machine: the real node on a simulated host and network. All its
  * I/O goes through `reach`, where it may die, be delayed, or never get the result.
  */
-export class Life implements E2dProcess {
+export class SimulatedE2dProcess implements E2dProcess {
   readonly machine: Machine;
   readonly time: ProcessTime;
   readonly settings: NodeSettings;
@@ -57,17 +57,17 @@ export class Life implements E2dProcess {
     const { world, config, random } = machine;
     this.time = new ProcessTime(world.time, machine.clockRate);
     this.time.wallSkewMs = machine.wallSkewMs;
-    const drawn = { nonce: random.hexadecimal(16), jitter: random.next() };
-    this.settings = settingsOf(config, drawn);
+    const randomValues = { nonce: random.hexadecimal(16), jitter: random.next() };
+    this.settings = settingsOf(config, randomValues);
     this.node = composeNode({
       config,
       settings: this.settings,
-      actors: actingActors,
+      actors: activeNodeActors,
       clock: this.time,
       scheduler: schedulerOn(this.time),
       host: new SimulatedHost(this),
       endpoints: createEndpointPool({}, (url) => this.#endpoint(url)),
-      meetPeers: (identity) => this.#meetPeers(identity),
+      meetPeers: (identity) => this.#startGossip(identity),
       publishEndpoints: (request, signal) => this.#publish(request, signal),
       // Simulated machines are not cloud instances.
       awaitMachinesGone: never,
@@ -75,7 +75,7 @@ export class Life implements E2dProcess {
       toFault,
       record: (entry) => {
         this.entries.push(entry);
-        if (machine.resultsTwice) this.#tellAgain(entry);
+        if (machine.resultsTwice) this.#duplicateResult(entry);
         stepped(entry);
       },
     });
@@ -86,49 +86,49 @@ export class Life implements E2dProcess {
     driver.start();
     void driver.ended.then(async () => {
       await this.node.release();
-      this.#vanish();
+      this.#terminate();
       onEnd();
     });
   }
 
   /** Stops the process like SIGKILL. None of its pending work continues. */
   kill(): void {
-    this.#vanish();
+    this.#terminate();
   }
 
   /**
    * Performs I/O for this process. If it is an effect, the process may die just before or after it.
    * A paused process gets the result late, and a dead one never.
    */
-  async reach<T>(act: () => Promise<T>, isEffect: boolean): Promise<T> {
-    if (this.time.hasEnded || (isEffect && this.#diesNow('before'))) return never();
-    const outcome = await act().then(
+  async reach<T>(action: () => Promise<T>, isEffect: boolean): Promise<T> {
+    if (this.time.hasEnded || (isEffect && this.#crashesNow('before'))) return never();
+    const outcome = await action().then(
       (value) => () => value,
-      (problem: unknown) => () => {
-        throw problem;
+      (error: unknown) => () => {
+        throw error;
       },
     );
-    if (isEffect && this.#diesNow('after')) return never();
+    if (isEffect && this.#crashesNow('after')) return never();
     return new Promise((resolve, reject) => {
-      const hand = () => {
+      const deliver = () => {
         try {
           resolve(outcome());
-        } catch (problem) {
-          reject(problem);
+        } catch (error) {
+          reject(error);
         }
       };
-      this.time.whenRunning(hand);
+      this.time.whenRunning(deliver);
     });
   }
 
-  #tellAgain({ event }: DriverEntry): void {
+  #duplicateResult({ event }: DriverEntry): void {
     if (!event.type.startsWith('xstate.done.actor.')) return;
     const { random } = this.machine;
-    const again = () => this.node.driver.send(event as unknown as NodeEvent);
-    this.time.setTimeout(again, random.integer(lateMs.least, lateMs.most));
+    const resend = () => this.node.driver.send(event as unknown as NodeEvent);
+    this.time.setTimeout(resend, random.integer(lateReplyMs.least, lateReplyMs.most));
   }
 
-  #diesNow(when: 'before' | 'after'): boolean {
+  #crashesNow(when: 'before' | 'after'): boolean {
     const point = this.machine.crashPoint;
     if (point === null || point.when !== when) return false;
     if (point.isOfRestore && !this.#isRestoring) return false;
@@ -154,51 +154,54 @@ export class Life implements E2dProcess {
         if (name === 'watch') return (options: WatchOptions) => this.#watch(target, options);
         const call = member.bind(target) as (...args: unknown[]) => Promise<unknown>;
         return (...args: unknown[]) =>
-          this.reach(() => this.#answerOf(() => call(...args)), writes.includes(name));
+          this.reach(
+            () => this.#callWithFaults(() => call(...args)),
+            mutatingMethods.includes(name),
+          );
       },
     });
   }
 
   /** Each watch response is subject to the same faults as the answer to a call. */
   async #watch(endpoint: EtcdEndpoint, options: WatchOptions): ReturnType<EtcdEndpoint['watch']> {
-    const ask = <T>(call: () => Promise<T>) => this.reach(() => this.#answerOf(call), false);
+    const ask = <T>(call: () => Promise<T>) => this.reach(() => this.#callWithFaults(call), false);
     const answers = (await ask(() => endpoint.watch(options)))[Symbol.asyncIterator]();
     return { [Symbol.asyncIterator]: () => ({ next: () => ask(() => answers.next()) }) };
   }
 
   /** Calls etcd. The answer may be delayed, or lost although the call was applied. */
-  async #answerOf<T>(call: () => Promise<T>): Promise<T> {
+  async #callWithFaults<T>(call: () => Promise<T>): Promise<T> {
     const { answersLost, answersLate, random } = this.machine;
     const answer = await call();
     if (answersLost > 0 && random.chance(answersLost)) {
       throw new EtcdFault('deadline', 'The answer was lost.');
     }
     if (answersLate > 0 && random.chance(answersLate)) {
-      await this.machine.world.passed(random.integer(lateMs.least, lateMs.most));
+      await this.machine.world.passed(random.integer(lateReplyMs.least, lateReplyMs.most));
     }
     return answer;
   }
 
-  async #meetPeers(identity: Identity): Promise<PeerGossip> {
+  async #startGossip(identity: Identity): Promise<PeerGossip> {
     const { world, config, random } = this.machine;
-    const own = poolConfig(config, identity.name);
-    this.#transport = world.network.transport(own.bind, this.time);
+    const gossipConfig = poolConfig(config, identity.name);
+    this.#transport = world.network.transport(gossipConfig.bind, this.time);
     const deps = { clock: this.time, random: random.fork(), transport: this.#transport };
-    const pool = createGossip(own, deps);
+    const pool = createGossip(gossipConfig, deps);
     return PeerGossip.start(identity.name, pool);
   }
 
   #publish({ endpoints }: PublishRequest, signal: AbortSignal): Promise<never> {
     const { name, world } = this.machine;
-    const told = { kind: 'endpointsPublished', machine: name, endpoints } as const;
-    const look = async () => {
-      await this.reach(async () => world.happened(told), true);
-      return publishEveryMs;
+    const publishedEvent = { kind: 'endpointsPublished', machine: name, endpoints } as const;
+    const poll = async () => {
+      await this.reach(async () => world.happened(publishedEvent), true);
+      return publishIntervalMs;
     };
-    return pollUntilAborted(look, this.time, signal);
+    return pollUntilAborted(poll, this.time, signal);
   }
 
-  #vanish(): void {
+  #terminate(): void {
     this.time.end();
     this.#transport?.vanish();
   }

@@ -26,7 +26,7 @@ export class Links {
   readonly #random: SeededRandom;
   /** The number of active faults that cut each link, by `from>to`. */
   readonly #cuts = new Map<string, number>();
-  readonly #added = new Set<Partial<LinkFaults>>();
+  readonly #activeFaults = new Set<Partial<LinkFaults>>();
   #faults: LinkFaults = healthy;
 
   constructor(random: SeededRandom) {
@@ -53,17 +53,17 @@ export class Links {
 
   /** Adds a fault until the returned function is called. If faults overlap, the worst applies. */
   add(fault: Partial<LinkFaults>): () => void {
-    this.#added.add(fault);
-    this.#reckon();
+    this.#activeFaults.add(fault);
+    this.#recomputeFaults();
     return () => {
-      this.#added.delete(fault);
-      this.#reckon();
+      this.#activeFaults.delete(fault);
+      this.#recomputeFaults();
     };
   }
 
-  #reckon(): void {
+  #recomputeFaults(): void {
     const worst = (of: keyof LinkFaults) =>
-      Math.max(healthy[of], ...[...this.#added].map((fault) => fault[of] ?? 0));
+      Math.max(healthy[of], ...[...this.#activeFaults].map((fault) => fault[of] ?? 0));
     this.#faults = {
       lossRate: worst('lossRate'),
       duplicateRate: worst('duplicateRate'),
@@ -80,9 +80,9 @@ export class Links {
     this.onChange();
     return () => {
       for (const link of links) {
-        const left = (this.#cuts.get(link) ?? 1) - 1;
-        if (left === 0) this.#cuts.delete(link);
-        else this.#cuts.set(link, left);
+        const remaining = (this.#cuts.get(link) ?? 1) - 1;
+        if (remaining === 0) this.#cuts.delete(link);
+        else this.#cuts.set(link, remaining);
       }
       this.onChange();
     };

@@ -1,12 +1,12 @@
 import type { Issuer, RotationPhase } from '../../machines/certificates/progress.ts';
-import type { LogReach } from '../../machines/disk-facts.ts';
+import type { LogHighWaterMark } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
 import type { ClusterId, Identity } from '../../machines/facts.ts';
 import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { SeenSnapshot } from '../disk/machine-mark.ts';
-import type { UnheardEtcd } from '../runtime/host.ts';
+import type { UngossipedEtcd } from '../runtime/host.ts';
 import type { CertificateFiles } from './certificates/trust.ts';
 import type { EtcdDisk } from './etcd/disk.ts';
 import type { EtcdModel } from './etcd/model.ts';
@@ -66,14 +66,14 @@ export interface Machine {
   identity: Identity | null;
   certificates: CertificateFiles;
   tlsListing: TlsListing | null;
-  unheard: ReadonlyMap<string, UnheardEtcd>;
+  unheard: ReadonlyMap<string, UngossipedEtcd>;
   /** True once a marker outside the disk records that the data directory is on its own disk. */
   knowsDisk: boolean;
   /**
    * The log position that the member is known to have reached, or null if unknown. It is also
    * recorded outside the disk.
    */
-  reach: LogReach | null;
+  reach: LogHighWaterMark | null;
   /** The cluster's latest snapshot seen in the backup store, also recorded outside the disk. */
   lastSeen: SeenSnapshot | undefined;
   etcd: EtcdProcess | null;

@@ -1,5 +1,5 @@
-import { nameOfUnnamed } from '../../machines/lifecycle/admission.ts';
-import { type Inject, machineOf, nothing } from './injection.ts';
+import { generatedNodeName } from '../../machines/lifecycle/admission.ts';
+import { type Inject, noop, targetMachine } from './injection.ts';
 import { occupyPort, startNeighbourNode } from './neighbour.ts';
 
 /** Faults with unrelated clusters nearby, or with cloned or mismatched machines. */
@@ -15,11 +15,11 @@ export type NeighbourKind = (typeof neighbourKinds)[number];
 export const neighbourFaults: Readonly<Record<NeighbourKind, Inject>> = {
   /** The machine restarts, and the distribution's own etcd service takes the port first. */
   'stranger-at-port': (world, fault) => {
-    const machine = machineOf(world, fault);
+    const machine = targetMachine(world, fault);
     const start = machine.powerOff();
-    const leave = occupyPort(world, machine);
+    const freePort = occupyPort(world, machine);
     start();
-    return leave;
+    return freePort;
   },
   'other-cluster': (world, { strength }) => {
     const sizes = [1, 3, 5].filter((size) => size !== world.machines.length);
@@ -28,31 +28,31 @@ export const neighbourFaults: Readonly<Record<NeighbourKind, Inject>> = {
   },
   /** All machines are clones of one on which e2d had already run, including its state directory. */
   'machines-cloned': (world, fault) => {
-    const { random } = machineOf(world, fault);
+    const { random } = targetMachine(world, fault);
     if (world.machines.some(({ disk, identity }) => !disk.isEmpty || identity?.plan)) return null;
     const nodeId = random.hexadecimal(12);
     for (const machine of world.machines) {
       const { config } = machine;
       const { requiredSize } = config;
-      const bonds = { memberId: null, clusterId: null, lineage: null, plan: null };
+      const noMembership = { memberId: null, clusterId: null, lineage: null, plan: null };
       machine.killE2d();
       machine.isNameless = true;
       machine.identity = {
         nodeId,
-        name: nameOfUnnamed(nodeId),
+        name: generatedNodeName(nodeId),
         peerUrl: config.urls.peerAdvertise,
         requiredSize,
-        ...bonds,
+        ...noMembership,
       };
     }
-    return nothing;
+    return noop;
   },
   /** A lost machine is replaced by one whose image has an older etcd. */
   'etcd-older': (world, fault) => {
-    const machine = machineOf(world, fault);
-    if (!world.maySpareDiskOf(machine)) return null;
+    const machine = targetMachine(world, fault);
+    if (!world.canLoseDiskOf(machine)) return null;
     const start = machine.powerOff();
-    world.noteLoss(machine);
+    world.recordDiskLoss(machine);
     machine.disk.wipe();
     machine.etcdVersion = '3.5.30';
     start();

@@ -10,7 +10,7 @@ import type { World } from './world.ts';
 
 const gossipPort = 7980;
 
-interface StrangerOptions {
+interface UnrelatedEtcdOptions {
   readonly host: string;
   readonly clientUrl: string;
   readonly token: string;
@@ -19,7 +19,7 @@ interface StrangerOptions {
 /** Starts an unrelated single-member etcd cluster. */
 export function startUnrelatedEtcd(
   world: World,
-  { host, clientUrl, token }: StrangerOptions,
+  { host, clientUrl, token }: UnrelatedEtcdOptions,
 ): { readonly etcd: EtcdProcess; readonly clusterId: string } {
   const peerUrl = `http://${host}:2390`;
   const clusterId = clusterIdOf([memberIdOf([peerUrl], token)]);

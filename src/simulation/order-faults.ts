@@ -1,101 +1,101 @@
 import type { EtcdSettings } from '../../machines/cluster-orders.ts';
-import { seatsOf } from '../../machines/membership/size.ts';
+import { desiredSizeOf } from '../../machines/membership/size.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import {
   orderDeparture,
-  orderSettings,
-  orderSize,
-  readOrders,
+  readClusterRequests,
+  requestResize,
+  requestSettings,
 } from '../etcd/membership/member-orders.ts';
 import { beginPause, endPause } from '../etcd/membership/pause.ts';
-import { type Inject, machineOf } from './injection.ts';
+import { type Inject, targetMachine } from './injection.ts';
 import { unknownFlag } from './simulated-host.ts';
 import type { World } from './world.ts';
 
 /** Operator requests to a running cluster. */
-export const orderKinds = [
+export const requestFaultKinds = [
   'size-ordered',
   'cluster-paused',
   'member-leaves',
   'settings-ordered',
 ] as const;
 
-export type OrderKind = (typeof orderKinds)[number];
+export type RequestFaultKind = (typeof requestFaultKinds)[number];
 
 const laterVersion = '3.6.99';
-const operator = '10.0.9.3';
-const bounds = { timeoutMs: 5_000 };
-const againMs = 3_000;
+const operatorAddress = '10.0.9.3';
+const callOptions = { timeoutMs: 5_000 };
+const retryIntervalMs = 3_000;
 
-export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
+export const requestFaults: Readonly<Record<RequestFaultKind, Inject>> = {
   /** The cluster is scaled down for a while, and then back up. */
   'size-ordered': (world, { strength }) => {
-    const all = world.machines.length;
-    if (all === 1) return null;
-    let wanted = all === 3 || strength < 0.5 ? 1 : 3;
-    world.requestedSizes.add(wanted).add(all);
-    const insist = () => {
-      void tryOnAnyMember(world, (etcd) => want(etcd, wanted, world)).then(() => {
+    const fullSize = world.machines.length;
+    if (fullSize === 1) return null;
+    let desiredSize = fullSize === 3 || strength < 0.5 ? 1 : 3;
+    world.requestedSizes.add(desiredSize).add(fullSize);
+    const repeatRequest = () => {
+      void tryOnAnyMember(world, (etcd) => requestSize(etcd, desiredSize, world)).then(() => {
         // Repeat the request, because a restore may bring back the previous size.
-        world.time.setTimeout(insist, againMs);
+        world.time.setTimeout(repeatRequest, retryIntervalMs);
       });
     };
-    insist();
+    repeatRequest();
     return () => {
-      wanted = all;
+      desiredSize = fullSize;
     };
   },
   /** Requests other timeouts, another version or an unknown flag for every etcd. */
   'settings-ordered': (world, { strength }) => {
     const at = () => new Date(world.time.nowMs());
-    const order = (settings: EtcdSettings) => {
+    const request = (settings: EtcdSettings) => {
       const changed = () => settings;
       const what = 'other settings';
       void tryOnAnyMember(world, (etcd) =>
-        orderSettings(etcd, { by: 'ann@db1', what, changed, at: at() }, bounds),
-      ).then((isDone) => isDone || world.time.setTimeout(() => order(settings), againMs));
+        requestSettings(etcd, { by: 'ann@db1', what, changed, at: at() }, callOptions),
+      ).then((isDone) => isDone || world.time.setTimeout(() => request(settings), retryIntervalMs));
     };
     if (strength < 0.4) {
-      order({ flags: { 'election-timeout': '5000', 'heartbeat-interval': '500' } });
+      request({ flags: { 'election-timeout': '5000', 'heartbeat-interval': '500' } });
     } else {
-      order(
+      request(
         strength < 0.7 ? { flags: {}, version: laterVersion } : { flags: { [unknownFlag]: '1' } },
       );
     }
-    return () => order({ flags: {} });
+    return () => request({ flags: {} });
   },
   'cluster-paused': (world, fault) => {
-    const { clientAdvertise } = machineOf(world, fault).config.urls;
+    const { clientAdvertise } = targetMachine(world, fault).config.urls;
     const at = new Date(world.time.nowMs());
-    const order = { by: 'ann@db1', why: 'racks', at, lastsMs: 60_000 };
-    const etcd = world.etcd.endpoint(operator, clientAdvertise);
-    void beginPause(etcd, order, bounds)
+    const request = { by: 'ann@db1', why: 'racks', at, lastsMs: 60_000 };
+    const etcd = world.etcd.endpoint(operatorAddress, clientAdvertise);
+    void beginPause(etcd, request, callOptions)
       .catch(() => undefined)
       .then(() => etcd.close());
-    return () => void tryOnAnyMember(world, (one) => endPause(one, bounds));
+    return () => void tryOnAnyMember(world, (one) => endPause(one, callOptions));
   },
   /** A member is asked to leave. Its node may rejoin later. */
   'member-leaves': (world, fault) => {
-    const { name, disk } = machineOf(world, fault);
+    const { name, disk } = targetMachine(world, fault);
     const id = disk.data?.memberId;
     if (id === undefined || world.machines.length === 1) return null;
     const at = new Date(world.time.nowMs());
     world.askedToLeave.add(id);
-    const order = { by: 'ann@db1', member: { id, name }, at };
-    void tryOnAnyMember(world, (etcd) => orderDeparture(etcd, order, bounds));
-    const takeBack = () => {
+    const request = { by: 'ann@db1', member: { id, name }, at };
+    void tryOnAnyMember(world, (etcd) => orderDeparture(etcd, request, callOptions));
+    const abortUpload = () => {
       void tryOnAnyMember(world, (etcd) =>
-        orderDeparture(etcd, { ...order, isOff: true }, bounds),
-      ).then((isDone) => isDone || world.time.setTimeout(takeBack, againMs));
+        orderDeparture(etcd, { ...request, isOff: true }, callOptions),
+      ).then((isDone) => isDone || world.time.setTimeout(abortUpload, retryIntervalMs));
     };
-    return takeBack;
+    return abortUpload;
   },
 };
 
-async function want(etcd: EtcdEndpoint, size: number, { time }: World): Promise<void> {
-  const { record } = await readOrders(etcd, bounds);
-  if (seatsOf(record) === size) return;
-  await orderSize(etcd, { by: 'ann@db1', size, at: new Date(time.nowMs()) }, bounds);
+async function requestSize(etcd: EtcdEndpoint, size: number, { time }: World): Promise<void> {
+  const { record } = await readClusterRequests(etcd, callOptions);
+  if (desiredSizeOf(record) === size) return;
+  await requestResize(etcd, { by: 'ann@db1', size, at: new Date(time.nowMs()) }, callOptions);
 }
 
 /** Tries each machine's etcd in turn until one succeeds. */
@@ -104,7 +104,7 @@ async function tryOnAnyMember(
   work: (etcd: EtcdEndpoint) => Promise<unknown>,
 ): Promise<boolean> {
   for (const { config } of world.machines) {
-    const etcd = world.etcd.endpoint(operator, config.urls.clientAdvertise);
+    const etcd = world.etcd.endpoint(operatorAddress, config.urls.clientAdvertise);
     const isDone = await work(etcd).then(
       () => true,
       () => false,

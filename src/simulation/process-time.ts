@@ -19,19 +19,19 @@ const epochMs = 1_767_225_600_000;
  * process. They wait while the process is paused, and end with it.
  */
 export class ProcessTime implements Clock {
-  readonly #world: VirtualTime;
+  readonly #worldTime: VirtualTime;
   /** The speed of this clock relative to true time. */
   readonly #rate: number;
   readonly #timers = new Set<ProcessTimer>();
-  #late: (() => void)[] = [];
+  #deferred: (() => void)[] = [];
   #phase: Phase = 'running';
   /** The true time that the machine was suspended, which its clock does not count. */
-  #asleepMs = 0;
+  #suspendedMs = 0;
   /** The offset of the wall clock. It changes when an operator or NTP sets the clock. */
   wallSkewMs = 0;
 
   constructor(world: VirtualTime, rate = 1) {
-    this.#world = world;
+    this.#worldTime = world;
     this.#rate = rate;
   }
 
@@ -44,11 +44,11 @@ export class ProcessTime implements Clock {
   }
 
   nowMs(): number {
-    return Math.floor((this.#world.nowMs() - this.#asleepMs) * this.#rate);
+    return Math.floor((this.#worldTime.nowMs() - this.#suspendedMs) * this.#rate);
   }
 
   wallTime(): Date {
-    return new Date(epochMs + this.#world.nowMs() + this.wallSkewMs);
+    return new Date(epochMs + this.#worldTime.nowMs() + this.wallSkewMs);
   }
 
   setTimeout(run: () => void, delayMs: number): number & NodeJS.Timeout {
@@ -64,21 +64,21 @@ export class ProcessTime implements Clock {
       this.#timers.delete(timer);
       this.whenRunning(timer.run);
     };
-    timer.handle = this.#world.setTimeout(fire, delayMs / this.#rate);
+    timer.handle = this.#worldTime.setTimeout(fire, delayMs / this.#rate);
   }
 
   clearTimeout(timer: unknown): void {
-    const known = timer as ProcessTimer | undefined;
-    if (known === undefined || known === null) return;
-    this.#timers.delete(known);
-    this.#world.clearTimeout(known.handle);
-    this.#late = this.#late.filter((run) => run !== known.run);
+    const processTimer = timer as ProcessTimer | undefined;
+    if (processTimer === undefined || processTimer === null) return;
+    this.#timers.delete(processTimer);
+    this.#worldTime.clearTimeout(processTimer.handle);
+    this.#deferred = this.#deferred.filter((run) => run !== processTimer.run);
   }
 
   /** Calls `run` now, or when the process resumes. Never calls it after the process has ended. */
   whenRunning(run: () => void): void {
     if (this.#phase === 'running') run();
-    else if (this.#phase === 'paused') this.#late.push(run);
+    else if (this.#phase === 'paused') this.#deferred.push(run);
   }
 
   pause(): void {
@@ -89,7 +89,7 @@ export class ProcessTime implements Clock {
     if (this.#phase !== 'paused') return;
     this.#phase = 'running';
     // Each callback may pause or end the process.
-    for (let next = this.#late.shift(); next !== undefined; next = this.#late.shift()) {
+    for (let next = this.#deferred.shift(); next !== undefined; next = this.#deferred.shift()) {
       next();
       if (!this.isRunning) return;
     }
@@ -100,22 +100,25 @@ export class ProcessTime implements Clock {
    * as if no time had passed.
    */
   suspend(): () => void {
-    const sinceMs = this.#world.nowMs();
-    const left = [...this.#timers].map((timer) => [timer, timer.dueMs - this.nowMs()] as const);
-    for (const [{ handle }] of left) this.#world.clearTimeout(handle);
+    const sinceMs = this.#worldTime.nowMs();
+    const pendingTimers = [...this.#timers].map(
+      (timer) => [timer, timer.dueMs - this.nowMs()] as const,
+    );
+    for (const [{ handle }] of pendingTimers) this.#worldTime.clearTimeout(handle);
     this.pause();
     return () => {
       if (this.hasEnded) return;
-      this.#asleepMs += this.#world.nowMs() - sinceMs;
-      for (const [timer, leftMs] of left) this.#start(timer, Math.max(0, leftMs));
+      this.#suspendedMs += this.#worldTime.nowMs() - sinceMs;
+      for (const [timer, remainingMs] of pendingTimers)
+        this.#start(timer, Math.max(0, remainingMs));
       this.resume();
     };
   }
 
   end(): void {
     this.#phase = 'ended';
-    for (const { handle } of this.#timers) this.#world.clearTimeout(handle);
+    for (const { handle } of this.#timers) this.#worldTime.clearTimeout(handle);
     this.#timers.clear();
-    this.#late = [];
+    this.#deferred = [];
   }
 }

@@ -2,13 +2,13 @@ import type { AnyEventObject } from 'xstate';
 import { type Checkpoint, snapshotOf } from '../../machines/runtime/checkpoint.ts';
 import { nextStep } from '../../machines/runtime/step.ts';
 import { delayNameOf, timerEvent } from '../../machines/runtime/timers.ts';
-import { Coverage, countMarks, markedCharts } from './coverage.ts';
+import { Coverage, instrumentedCharts, transitionCounter } from './coverage.ts';
 
 /** etcd exit reasons that no seed causes. */
-const exits = ['corrupt-data', 'removed-from-cluster', 'member-mismatch'];
+const exitKinds = ['corrupt-data', 'removed-from-cluster', 'member-mismatch'];
 const fault = { code: 'put', message: 'injected for coverage' };
 
-const orders = ['approve', 'goBack', 'rebuild', 'callOff'].map((kind) => ({
+const requests = ['approve', 'goBack', 'rebuild', 'callOff'].map((kind) => ({
   kind,
   snapshotId: null,
   lineage: null,
@@ -32,25 +32,25 @@ export function coverByInjectedEvents(
   names: readonly string[],
 ): Coverage {
   const coverage = new Coverage();
-  const charts = markedCharts(coverage);
+  const charts = instrumentedCharts(coverage);
   for (const name of names) {
     const [state = '', , eventType = ''] = name.split(' ');
     const sample = samples[state];
     if (sample === undefined) continue;
-    for (const event of eventsOf(eventType)) {
-      nextStep(snapshotOf(sample, charts), event, countMarks(coverage));
+    for (const event of sampleEventsFor(eventType)) {
+      nextStep(snapshotOf(sample, charts), event, transitionCounter(coverage));
     }
   }
   return coverage;
 }
 
-function eventsOf(type: string): readonly AnyEventObject[] {
+function sampleEventsFor(type: string): readonly AnyEventObject[] {
   const actorId = type.split('.').at(-1);
   if (type.startsWith('xstate.error.actor.')) return [{ type, error: fault, actorId }];
   if (type.startsWith('xstate.done.actor.')) return [{ type, output, actorId }];
-  if (type === 'operator.restore.requested') return orders.map((order) => ({ type, order }));
+  if (type === 'operator.restore.requested') return requests.map((order) => ({ type, order }));
   if (type === 'etcd.exited') {
-    return exits.map((kind) => ({ type, atMs: 0, reason: { kind, sentence: kind } }));
+    return exitKinds.map((kind) => ({ type, atMs: 0, reason: { kind, sentence: kind } }));
   }
   const delay = delayNameOf(type);
   if (delay !== null) return [timerEvent(delay)];

@@ -4,8 +4,8 @@ import type { OperatorRestoreRequest } from '../../machines/facts.ts';
 import { refuseRestoreRequest } from '../../machines/restore-requests/refuse-request.ts';
 import { dataKey, recordKey } from '../backup/catalogue/layout.ts';
 import type { DrawnFault } from './drawn-fault.ts';
-import { sealed, sizeOf } from './etcd/keyspace.ts';
-import { both, type Inject, machineOf, nothing } from './injection.ts';
+import { sizeOf, withHash } from './etcd/keyspace.ts';
+import { combineCleanups, type Inject, noop, targetMachine } from './injection.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { SimulatedStore } from './store/simulated-store.ts';
 import { futureEtcdVersion, type StoredBody } from './store/stored-snapshot.ts';
@@ -30,7 +30,7 @@ export const recoveryKinds = [
 export type RecoveryKind = (typeof recoveryKinds)[number];
 
 /** How long an operator waits before repeating a refused request. */
-const patienceMs = 2_000;
+const retryIntervalMs = 2_000;
 /** A lineage that no machine here knows. */
 const foreignLineage = 'f0f0f0f0.0-f0f0f0f0f0f0f0f0';
 
@@ -59,16 +59,16 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
   }),
   /** The backup store's network share is unmounted, so its path is an empty directory. */
   'store-unmounted': onStore((store) => store.unmount()),
-  'snapshot-corrupt': onStore((store, fault) => spoil(store, fault)),
+  'snapshot-corrupt': onStore((store, fault) => corruptSnapshots(store, fault)),
   'snapshot-foreign': (world, fault) => {
     if (world.store === null) return null;
     putForeign(world.store, world, fault);
-    return nothing;
+    return noop;
   },
   'total-loss': (world, { strength }) => {
     const starts = world.machines.map((machine) => {
       const start = machine.powerOff();
-      world.noteLoss(machine);
+      world.recordDiskLoss(machine);
       machine.disk.wipe();
       // In half of the cases, the state directories were on the same disks.
       if (strength < 0.5) machine.identity = null;
@@ -82,17 +82,17 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
   'restore-crash': (world, { machines, strength }) => {
     const when = (strength * 16) % 1 < 0.5 ? 'before' : 'after';
     const left = 1 + Math.floor(strength * 8);
-    const struck = world.machines.filter((_, index) => machines.includes(index));
-    for (const machine of struck) machine.crashPoint = { left, when, isOfRestore: true };
+    const affected = world.machines.filter((_, index) => machines.includes(index));
+    for (const machine of affected) machine.crashPoint = { left, when, isOfRestore: true };
     return () => {
-      for (const machine of struck) machine.crashPoint = null;
+      for (const machine of affected) machine.crashPoint = null;
     };
   },
   'operator-restore': requestRollbackRestore,
   'operator-rebuild': (world, fault) => loseMajority(world, fault),
   'operator-approve': (world, fault) => {
-    const machine = machineOf(world, fault);
-    return insist(world, machine, () => {
+    const machine = targetMachine(world, fault);
+    return repeatRequest(world, machine, () => {
       const [newest] = world.store?.entries ?? [];
       const snapshotId = fault.strength < 0.5 ? null : (newest?.id ?? null);
       return { kind: 'approve', snapshotId, lineage: null };
@@ -102,24 +102,26 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
 
 /** Makes an operator request a restore of the running cluster to one of its snapshots. */
 export function requestRollbackRestore(world: World, fault: DrawnFault): (() => void) | null {
-  const machine = machineOf(world, fault);
+  const machine = targetMachine(world, fault);
   const lineage = machine.identity?.lineage ?? null;
   if (world.store === null || lineage === null) return null;
-  const own = world.store.entries
+  const ownSnapshots = world.store.entries
     .filter(isE2dEntry)
     .filter(({ record }) => record.lineage === lineage)
     .sort(byHistory);
-  const chosen = own[Math.floor(fault.strength * own.length)];
+  const chosen = ownSnapshots[Math.floor(fault.strength * ownSnapshots.length)];
   if (chosen === undefined) return null;
-  return insist(world, machine, () => ({ kind: 'goBack', snapshotId: chosen.id, lineage }));
+  return repeatRequest(world, machine, () => ({ kind: 'goBack', snapshotId: chosen.id, lineage }));
 }
 
-function onStore(act: (store: SimulatedStore, fault: DrawnFault) => (() => void) | null): Inject {
-  return ({ store }, fault) => (store === null ? null : act(store, fault));
+function onStore(
+  action: (store: SimulatedStore, fault: DrawnFault) => (() => void) | null,
+): Inject {
+  return ({ store }, fault) => (store === null ? null : action(store, fault));
 }
 
 /** Corrupts the newest snapshot or the newest three, or makes them unusable on these machines. */
-function spoil(store: SimulatedStore, { strength }: DrawnFault): (() => void) | null {
+function corruptSnapshots(store: SimulatedStore, { strength }: DrawnFault): (() => void) | null {
   const newest = store.entries.filter(isE2dEntry).slice(0, strength < 0.7 ? 1 : 3);
   for (const { id, record } of newest) {
     const data = store.objects.get(dataKey(id));
@@ -132,11 +134,15 @@ function spoil(store: SimulatedStore, { strength }: DrawnFault): (() => void) | 
     );
   }
   store.changed();
-  return newest.length === 0 ? null : nothing;
+  return newest.length === 0 ? null : noop;
 }
 
 type Body<Kind extends StoredBody['kind']> = Extract<StoredBody, { readonly kind: Kind }>;
-type SnapshotDamage = (data: Body<'data'>, record: Body<'record'>, was: SnapshotRecord) => void;
+type SnapshotDamage = (
+  data: Body<'data'>,
+  record: Body<'record'>,
+  original: SnapshotRecord,
+) => void;
 
 const snapshotDamages: readonly SnapshotDamage[] = [
   (data) => {
@@ -150,11 +156,11 @@ const snapshotDamages: readonly SnapshotDamage[] = [
     data.damage = 'emptied';
     data.sizeBytes = 0;
   },
-  (_, body, was) => {
-    body.record = { ...was, etcdVersion: futureEtcdVersion };
+  (_, body, original) => {
+    body.record = { ...original, etcdVersion: futureEtcdVersion };
   },
-  (_, body, was) => {
-    body.record = { ...was, encryptionKeyId: 'a-key-that-is-lost' };
+  (_, body, original) => {
+    body.record = { ...original, encryptionKeyId: 'a-key-that-is-lost' };
   },
 ];
 
@@ -176,7 +182,7 @@ function putForeign(store: SimulatedStore, world: World, { strength, atMs }: Dra
   store.put(dataKey(id), foreignData);
 }
 
-const foreignContent = sealed({
+const foreignContent = withHash({
   clusterId: 'f0f0',
   revision: 999_999,
   keys: [['theirs', { value: '1', createRevision: 2, modRevision: 2, leaseId: null }]],
@@ -226,53 +232,59 @@ function putOtherCluster(
   store.put(`${id}/_etcd_backup.meta`, { kind: 'meta' });
 }
 
-function loseAll(world: World, machines: readonly SimulatedMachine[]): () => void {
+function wipeAll(world: World, machines: readonly SimulatedMachine[]): () => void {
   const starts = machines.map((machine) => {
     const start = machine.powerOff();
-    world.noteLoss(machine);
+    world.recordDiskLoss(machine);
     machine.disk.wipe();
     machine.identity = null;
     return start;
   });
-  return both(...starts);
+  return combineCleanups(...starts);
 }
 
 /** Pauses machines. They later resume unchanged, alongside the cluster that replaced them. */
-function freezeAll(machines: readonly SimulatedMachine[]): () => void {
-  return both(...machines.flatMap((machine) => [machine.pauseE2d(), machine.pauseEtcd()]));
+function pauseAll(machines: readonly SimulatedMachine[]): () => void {
+  return combineCleanups(
+    ...machines.flatMap((machine) => [machine.pauseE2d(), machine.pauseEtcd()]),
+  );
 }
 
 /** Loses or pauses all machines but one. An operator rebuilds the cluster from the survivor. */
 function loseMajority(world: World, fault: DrawnFault): (() => void) | null {
   const { machines } = world;
-  const survivor = machineOf(world, fault);
+  const survivor = targetMachine(world, fault);
   const lineage = survivor.identity?.lineage ?? null;
   if (machines.length === 1 || lineage === null || survivor.disk.state !== 'readable') return null;
   const lost = machines.filter((machine) => machine !== survivor);
-  const comeBack = fault.strength < 0.5 ? freezeAll(lost) : loseAll(world, lost);
-  const giveUp = insist(world, survivor, () => ({ kind: 'rebuild', snapshotId: null, lineage }));
-  return both(giveUp, comeBack);
+  const restoreMachines = fault.strength < 0.5 ? pauseAll(lost) : wipeAll(world, lost);
+  const cancelRequest = repeatRequest(world, survivor, () => ({
+    kind: 'rebuild',
+    snapshotId: null,
+    lineage,
+  }));
+  return combineCleanups(cancelRequest, restoreMachines);
 }
 
 /** Repeats a request until it is accepted, or until the returned function is called. */
-function insist(
+function repeatRequest(
   world: World,
   machine: SimulatedMachine,
-  orderOf: () => OperatorRestoreRequest,
+  buildRequest: () => OperatorRestoreRequest,
 ): () => void {
-  let isOver = false;
+  let isDone = false;
   const attempt = () => {
-    if (isOver) return;
-    isOver = give(world, machine, orderOf());
-    if (!isOver) world.time.setTimeout(attempt, patienceMs);
+    if (isDone) return;
+    isDone = submitRequest(world, machine, buildRequest());
+    if (!isDone) world.time.setTimeout(attempt, retryIntervalMs);
   };
   attempt();
   return () => {
-    isOver = true;
+    isDone = true;
   };
 }
 
-function give(
+function submitRequest(
   world: World,
   { life, name }: SimulatedMachine,
   order: OperatorRestoreRequest,

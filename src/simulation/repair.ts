@@ -9,7 +9,7 @@ import type { World } from './world.ts';
 /** The time that the operator gets to repair a cluster. */
 const repairLimitMs = 300_000;
 /** A repaired cluster must stay healthy for this long, which is enough to resume its backups. */
-const provingMs = 20_000;
+const stableMs = 20_000;
 const stepMs = 1_000;
 
 export interface Repair {
@@ -39,7 +39,7 @@ export async function repair(world: World, note: (line: string) => void): Promis
     if (failure !== null) throw new Error('The simulated operator failed.', failure);
     healthyMs = isOneHealthyCluster(world) ? healthyMs + stepMs : 0;
     const isRotating = world.authorityPhase !== null && isUnderWay(world.authorityPhase);
-    if (healthyMs >= (isRotating ? 6 : 1) * provingMs) break;
+    if (healthyMs >= (isRotating ? 6 : 1) * stableMs) break;
   }
   operator.leave();
   const { log } = operator;

@@ -27,8 +27,8 @@ export function remedyLines({ remedies }: ScenarioResult): readonly string[] {
 export function faultLines(faults: readonly Fault[]): readonly string[] {
   return faults.map(({ kind, atMs, forMs, machines, strength }) => {
     const at = `${(atMs / 1_000).toFixed(1)}s`.padStart(7);
-    const during = `${(forMs / 1_000).toFixed(1)}s`.padStart(6);
-    const whom = machines.map((index) => `n${index + 1}`).join(', ');
-    return `  ${at} for ${during}  ${kind.padEnd(20)} ${strength.toFixed(2)}  ${whom}`;
+    const duration = `${(forMs / 1_000).toFixed(1)}s`.padStart(6);
+    const machineNames = machines.map((index) => `n${index + 1}`).join(', ');
+    return `  ${at} for ${duration}  ${kind.padEnd(20)} ${strength.toFixed(2)}  ${machineNames}`;
   });
 }

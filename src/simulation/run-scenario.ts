@@ -1,28 +1,28 @@
 import { AcknowledgedWrites } from './checkers/acknowledged-writes.ts';
 import type { Checker, Violation } from './checkers/checker.ts';
-import { Duties } from './checkers/duties.ts';
-import { InService } from './checkers/in-service.ts';
-import { LeastLoss } from './checkers/least-loss.ts';
-import { Liveness } from './checkers/liveness.ts';
-import { MemberChanges } from './checkers/member-changes.ts';
-import { NewLineage } from './checkers/new-lineage.ts';
-import { OneLineage } from './checkers/one-lineage.ts';
-import { OwnDataKept } from './checkers/own-data.ts';
-import { Reasons } from './checkers/reasons.ts';
-import { Replay } from './checkers/replay.ts';
-import { Restores } from './checkers/restores.ts';
-import { Shutdowns } from './checkers/shutdowns.ts';
+import { BackgroundTasksChecker } from './checkers/duties.ts';
+import { ServedWritesChecker } from './checkers/in-service.ts';
+import { MinimalLossChecker } from './checkers/least-loss.ts';
+import { LivenessChecker } from './checkers/liveness.ts';
+import { MembershipChecker } from './checkers/member-changes.ts';
+import { NewLineageChecker } from './checkers/new-lineage.ts';
+import { SingleLineageChecker } from './checkers/one-lineage.ts';
+import { DataKeptChecker } from './checkers/own-data.ts';
+import { EffectReasonChecker } from './checkers/reasons.ts';
+import { ReplayChecker } from './checkers/replay.ts';
+import { RestoreChecker } from './checkers/restores.ts';
+import { ShutdownChecker } from './checkers/shutdowns.ts';
 import { BackupRetentionChecker } from './checkers/store-kept.ts';
-import { StoredChanges } from './checkers/stored-changes.ts';
-import { Strangers } from './checkers/strangers.ts';
-import { TrueState } from './checkers/true-state.ts';
+import { ChangeLogChecker } from './checkers/stored-changes.ts';
+import { UnrelatedClusterChecker } from './checkers/strangers.ts';
+import { RestoredStateChecker } from './checkers/true-state.ts';
 import { Client } from './client.ts';
 import { Coverage, type CoverageData } from './coverage.ts';
 import { durationMs, healAtMs, type Scenario } from './draw.ts';
 import { type Fault, type FaultKind, inject } from './faults.ts';
 import { isOneHealthyCluster, type Repair, repair } from './repair.ts';
 import { Trace } from './trace.ts';
-import { type ClusterDraft, World, type WorldWatcher } from './world.ts';
+import { type ClusterSettings, World, type WorldWatcher } from './world.ts';
 
 /**
  * How a run ended:
@@ -58,17 +58,17 @@ export interface ScenarioResult {
   readonly coverage: CoverageData;
 }
 
-const lookEveryMs = 250;
+const checkIntervalMs = 250;
 
 /** Runs a scenario and checks the result. */
 export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
   const { seed, draft, faults } = scenario;
   const trace = new Trace();
   const coverage = new Coverage();
-  const liveness = new Liveness();
-  const leastLoss = new LeastLoss(() => world);
+  const liveness = new LivenessChecker();
+  const leastLoss = new MinimalLossChecker(() => world);
   const safety = safetyCheckers(draft, () => world);
-  const replay = new Replay(coverage);
+  const replay = new ReplayChecker(coverage);
   const checkers: readonly Checker[] = [...safety, replay, liveness, leastLoss];
   const world = new World(seed, draft, [trace, watcherOf(checkers)]);
   world.hasCertificates = faults.some(({ kind }) => kind === 'authority-change');
@@ -79,7 +79,7 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
   }
   const look = () => {
     for (const checker of checkers) checker.look?.(world);
-    world.time.setTimeout(look, lookEveryMs);
+    world.time.setTimeout(look, checkIntervalMs);
   };
   look();
   await world.time.runUntil(durationMs);
@@ -96,7 +96,7 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
     seed,
     size: draft.size,
     traceHash: trace.digest(),
-    violations: withoutRepeats(violations),
+    violations: deduplicate(violations),
     faults: injected,
     virtualMs: world.time.nowMs(),
     steps: trace.steps,
@@ -110,33 +110,33 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
   };
 }
 
-function safetyCheckers(draft: ClusterDraft, world: () => World): readonly Checker[] {
+function safetyCheckers(draft: ClusterSettings, world: () => World): readonly Checker[] {
   return [
     new AcknowledgedWrites(),
-    new OneLineage(),
-    new MemberChanges(draft, world),
-    new OwnDataKept(),
-    new Restores(world),
+    new SingleLineageChecker(),
+    new MembershipChecker(draft, world),
+    new DataKeptChecker(),
+    new RestoreChecker(world),
     new BackupRetentionChecker(world),
-    new Shutdowns(world),
-    new TrueState(world),
-    new StoredChanges(world),
-    new NewLineage(),
-    new Reasons(),
-    new Strangers(),
-    new InService(),
-    new Duties(world),
+    new ShutdownChecker(world),
+    new RestoredStateChecker(world),
+    new ChangeLogChecker(world),
+    new NewLineageChecker(),
+    new EffectReasonChecker(),
+    new UnrelatedClusterChecker(),
+    new ServedWritesChecker(),
+    new BackgroundTasksChecker(world),
   ];
 }
 
-function outcomeOf(repaired: Repair | null, { wasNothingLeft }: LeastLoss): Outcome {
+function outcomeOf(repaired: Repair | null, { wasNothingLeft }: MinimalLossChecker): Outcome {
   if (repaired === null) return 'healed';
   if (!repaired.isHealthy) return 'unhealthy';
   return wasNothingLeft ? 'nothing-left' : 'repaired';
 }
 
 /** The safety checkers judge the world before and after a repair, and may find a problem twice. */
-function withoutRepeats(violations: readonly Violation[]): readonly Violation[] {
+function deduplicate(violations: readonly Violation[]): readonly Violation[] {
   return violations.filter(
     ({ sentence }, at) => violations.findIndex((one) => one.sentence === sentence) === at,
   );
@@ -171,8 +171,8 @@ function scheduleFaults(
 
 function watcherOf(checkers: readonly Checker[]): WorldWatcher {
   return {
-    lifeBegan: (life) => {
-      for (const checker of checkers) checker.lifeBegan?.(life);
+    onProcessStart: (life) => {
+      for (const checker of checkers) checker.onProcessStart?.(life);
     },
     stepped: (life, entry) => {
       for (const checker of checkers) checker.stepped?.(life, entry);

@@ -16,8 +16,8 @@ export class SeededRandom {
   }
 
   /** An integer from `least` to `most`, inclusive. */
-  integer(least: number, most: number): number {
-    return least + Math.floor(this.next() * (most - least + 1));
+  integer(min: number, max: number): number {
+    return min + Math.floor(this.next() * (max - min + 1));
   }
 
   chance(probability: number): boolean {

@@ -1,7 +1,7 @@
 import type { Scenario } from './draw.ts';
 import { runScenario, type ScenarioResult } from './run-scenario.ts';
 
-export interface Shrunk {
+export interface ShrinkResult {
   readonly scenario: Scenario;
   readonly result: ScenarioResult;
   /** The number of runs that shrinking took. */
@@ -22,7 +22,7 @@ export async function shrink(
   scenario: Scenario,
   failed: ScenarioResult,
   { onRun, run = runScenario }: ShrinkOptions,
-): Promise<Shrunk> {
+): Promise<ShrinkResult> {
   const rule = failed.violations[0]?.rule;
   let best = scenario;
   let result = failed;

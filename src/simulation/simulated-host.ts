@@ -1,14 +1,14 @@
 import type {
   DataCheck,
   DataOwner,
-  HostSurvey,
-  LogReach,
+  HostCheck,
+  LogHighWaterMark,
   OwnData,
 } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
 import type { BootstrapPlan, EtcdLaunch, Identity } from '../../machines/facts.ts';
-import { withAbsentees } from '../../machines/lifecycle/absentees.ts';
-import { withLastMember, withReach } from '../../machines/lifecycle/older-copy.ts';
+import { withAbsentVoters } from '../../machines/lifecycle/absentees.ts';
+import { withHighWaterMark, withLastMember } from '../../machines/lifecycle/older-copy.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import {
   type ClusterVersions,
@@ -18,13 +18,13 @@ import {
 import { seenByRestore } from '../backup/snapshots/read-store.ts';
 import type {
   CertificateManager,
-  ChoiceRequest,
   ChosenSnapshot,
   EtcdProcess,
   FoundEtcd,
   Host,
+  SnapshotChoiceRequest,
   SnapshotManager,
-  UnheardMemory,
+  UngossipedEtcdStore,
   VitalSigns,
 } from '../runtime/host.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
@@ -33,7 +33,7 @@ import type { EtcdProcess as SimulatedEtcd } from './etcd/process.ts';
 import { restoredData } from './etcd/restored-data.ts';
 import type { E2dProcess, Machine } from './machine.ts';
 import { SimulatedSnapshotManager } from './store/simulated-manager.ts';
-import { choose, fetchAhead, fetchPlanned } from './store/simulated-restore.ts';
+import { chooseRestoreSource, fetchAhead, fetchPlanned } from './store/simulated-restore.ts';
 import { simulatedShutdownHost } from './store/simulated-shutdown.ts';
 import { simulatedEtcdVersion } from './store/stored-snapshot.ts';
 
@@ -42,7 +42,7 @@ export const unknownFlag = 'unknown-flag';
 
 /** The host of one e2d process: its view of the machine's disk and processes. */
 export class SimulatedHost implements Host {
-  readonly #life: E2dProcess;
+  readonly #process: E2dProcess;
 
   /** Null if no backup store is configured. */
   readonly snapshots: SnapshotManager | null;
@@ -53,15 +53,15 @@ export class SimulatedHost implements Host {
   readonly certificates: CertificateManager | null;
 
   readonly disk = { freeBytes: () => 2 ** 37 };
-  readonly unheard: UnheardMemory = {
-    read: async () => this.#life.machine.unheard,
+  readonly unheard: UngossipedEtcdStore = {
+    read: async () => this.#process.machine.unheard,
     write: async (etcds) => {
-      this.#life.machine.unheard = etcds;
+      this.#process.machine.unheard = etcds;
     },
   };
 
   constructor(life: E2dProcess) {
-    this.#life = life;
+    this.#process = life;
     const { config, world } = life.machine;
     this.snapshots =
       config.snapshots &&
@@ -70,22 +70,22 @@ export class SimulatedHost implements Host {
     this.shutdown =
       this.snapshots && world.store ? simulatedShutdownHost(life, world.store) : undefined;
     this.certificates = world.hasCertificates
-      ? new SimulatedCertificates({ life, write: (act) => this.#write(act) })
+      ? new SimulatedCertificates({ life, write: (action) => this.#write(action) })
       : null;
   }
 
   ensureFolders(): Promise<void> {
-    return this.#ask((machine) => {
+    return this.#read((machine) => {
       if (machine.disk.isMounted) machine.knowsDisk = true;
     });
   }
 
   readIdentity(): Promise<Identity | null> {
-    return this.#ask(({ identity }) => identity);
+    return this.#read(({ identity }) => identity);
   }
 
   readListing(): Promise<TlsListing | null> {
-    return this.#ask(({ tlsListing }) => tlsListing);
+    return this.#read(({ tlsListing }) => tlsListing);
   }
 
   writeListing(listing: TlsListing | null): Promise<void> {
@@ -101,32 +101,32 @@ export class SimulatedHost implements Host {
   }
 
   newNodeId(): string {
-    return this.#life.machine.random.hexadecimal(12);
+    return this.#process.machine.random.hexadecimal(12);
   }
 
   readOwner(): Promise<DataOwner | null> {
-    return this.#ask(({ disk: { data } }) => ownerOf(data));
+    return this.#read(({ disk: { data } }) => ownerOf(data));
   }
 
-  surveyData(): Promise<HostSurvey> {
-    return this.#ask(({ disk, isDamageHidden, knowsDisk, reach, world, config, etcd }) => {
+  surveyData(): Promise<HostCheck> {
+    return this.#read(({ disk, isDamageHidden, knowsDisk, reach, world, config, etcd }) => {
       if (knowsDisk && !disk.isMounted)
-        return unseen('the disk of the data directory is not mounted');
+        return unknownDataResult('the disk of the data directory is not mounted');
       const { trouble, stamp } = disk;
       if (trouble === 'EACCES' || trouble === 'EIO') {
-        return unseen(`the data directory cannot be read (${trouble})`);
+        return unknownDataResult(`the data directory cannot be read (${trouble})`);
       }
       const abandonedStart = disk.isEmpty && disk.hasLeftovers;
-      const seen = { data: dataOn(disk, isDamageHidden, reach), abandonedStart, stamp };
+      const observed = { data: dataOn(disk, isDamageHidden, reach), abandonedStart, stamp };
       const url = config.urls.clientAdvertise;
       const isFree = etcd?.isRunning === true || !world.etcd.isTaken(url);
-      return isFree ? seen : { ...seen, occupied: `${url} is in use by another process` };
+      return isFree ? observed : { ...observed, occupied: `${url} is in use by another process` };
     });
   }
 
   /** Simulated damage is total: nothing can be salvaged from a damaged disk. */
   checkData(): Promise<DataCheck> {
-    return this.#ask(({ disk: { state, data } }) =>
+    return this.#read(({ disk: { state, data } }) =>
       state === 'readable' && data !== null
         ? { damaged: null, end: endOfLog(data) }
         : { damaged: 'database', problem: 'the database is damaged' },
@@ -134,14 +134,14 @@ export class SimulatedHost implements Host {
   }
 
   /** Records the log position on a different disk than the data. */
-  rememberReach(reach: LogReach): Promise<void> {
-    return this.#ask((machine) => {
+  rememberReach(reach: LogHighWaterMark): Promise<void> {
+    return this.#read((machine) => {
       machine.reach = reach;
     });
   }
 
   rememberMember({ memberId, clusterId }: DataOwner): Promise<void> {
-    return this.#ask((machine) => {
+    return this.#read((machine) => {
       const { reach } = machine;
       if (reach?.memberId === memberId && reach.clusterId === clusterId) return;
       machine.reach = { memberId, clusterId, index: 0 };
@@ -160,40 +160,47 @@ export class SimulatedHost implements Host {
   }
 
   async takeDataBack(): Promise<DataOwner> {
-    await this.#write(({ disk }) => disk.moveUnfollowedAside());
-    const owner = await this.#write(({ disk }) => disk.placeFormer());
+    await this.#write(({ disk }) => disk.moveUnusedRestoreAside());
+    const owner = await this.#write(({ disk }) => disk.restorePreviousData());
     await this.rememberMember(owner);
     return owner;
   }
 
   async resumeTakingBack(): Promise<DataOwner | null> {
-    const isBegun = await this.#ask(({ disk }) => disk.aside.at(-1)?.reason === 'unfollowed');
-    if (!isBegun) return null;
-    const owner = await this.#write(({ disk }) => disk.data ?? disk.placeFormer());
+    const isStarted = await this.#read(({ disk }) => disk.aside.at(-1)?.reason === 'unfollowed');
+    if (!isStarted) return null;
+    const owner = await this.#write(({ disk }) => disk.data ?? disk.restorePreviousData());
     await this.rememberMember(owner);
     return owner;
   }
 
   expireMovedAside(): Promise<void> {
-    return this.#ask(() => undefined);
+    return this.#read(() => undefined);
   }
 
-  async chooseSnapshot(request: ChoiceRequest, signal: AbortSignal): Promise<ChosenSnapshot> {
-    const { store } = this.#life.machine.world;
+  async chooseSnapshot(
+    request: SnapshotChoiceRequest,
+    signal: AbortSignal,
+  ): Promise<ChosenSnapshot> {
+    const { store } = this.#process.machine.world;
     const shown = store?.shownSegments ?? [];
-    const { choice, keyspace } = await choose(request, { life: this.#life, store, signal });
+    const { choice, keyspace } = await chooseRestoreSource(request, {
+      life: this.#process,
+      store,
+      signal,
+    });
     await this.#write(({ disk }) => disk.fetched.set(keyspace.sha256, keyspace));
-    const { machine } = this.#life;
+    const { machine } = this.#process;
     const { order } = request;
     const snapshotId = choice.choice.id;
-    const told = { kind: 'chosen', machine: machine.name, snapshotId, keyspace } as const;
-    machine.world.happened({ ...told, order, shown });
+    const chosenEvent = { kind: 'chosen', machine: machine.name, snapshotId, keyspace } as const;
+    machine.world.happened({ ...chosenEvent, order, shown });
     return choice;
   }
 
   async fetchAhead(lineages: readonly string[], signal: AbortSignal): Promise<string | null> {
-    const { store } = this.#life.machine.world;
-    const found = await fetchAhead(lineages, { life: this.#life, store, signal });
+    const { store } = this.#process.machine.world;
+    const found = await fetchAhead(lineages, { life: this.#process, store, signal });
     if (found === null) return null;
     const { id, keyspace } = found;
     await this.#write(({ disk }) => disk.fetched.set(keyspace.sha256, keyspace));
@@ -203,9 +210,9 @@ export class SimulatedHost implements Host {
   async stageSnapshot(plan: BootstrapPlan, signal: AbortSignal): Promise<void> {
     const sha256 = plan.snapshot?.sha256 ?? '';
     if (await this.hasStaged(plan)) return;
-    if (!(await this.#ask(({ disk }) => disk.fetched.has(sha256)))) {
-      const { store } = this.#life.machine.world;
-      const keyspace = await fetchPlanned(plan, { life: this.#life, store, signal });
+    if (!(await this.#read(({ disk }) => disk.fetched.has(sha256)))) {
+      const { store } = this.#process.machine.world;
+      const keyspace = await fetchPlanned(plan, { life: this.#process, store, signal });
       await this.#write(({ disk }) => disk.fetched.set(sha256, keyspace));
     }
     await this.#write(({ disk, config }) => {
@@ -217,7 +224,7 @@ export class SimulatedHost implements Host {
   }
 
   hasStaged(plan: BootstrapPlan): Promise<boolean> {
-    return this.#ask(({ disk }) => disk.staged?.planId === plan.id);
+    return this.#read(({ disk }) => disk.staged?.planId === plan.id);
   }
 
   /** Moves the old data aside and the staged data into place. The two renames are not atomic. */
@@ -232,7 +239,7 @@ export class SimulatedHost implements Host {
     });
     await this.#write((machine) => {
       const { disk, world, name } = machine;
-      disk.placeStaged(plan.id);
+      disk.installStaged(plan.id);
       machine.lastSeen = seenByRestore(plan) ?? machine.lastSeen;
       world.happened({ kind: 'installed', machine: name, plan });
     });
@@ -245,11 +252,11 @@ export class SimulatedHost implements Host {
 
   discardStaged(keep: BootstrapPlan | null): Promise<void> {
     const kept = keep && { planId: keep.id, sha256: keep.snapshot?.sha256 ?? '' };
-    return this.#ask(({ disk }) => disk.discardStaged(kept));
+    return this.#read(({ disk }) => disk.discardStaged(kept));
   }
 
   findEtcd(): Promise<FoundEtcd> {
-    return this.#ask((machine) => ({ version: versionOn(machine), last: null }));
+    return this.#read((machine) => ({ version: versionOn(machine), last: null }));
   }
 
   /**
@@ -257,32 +264,35 @@ export class SimulatedHost implements Host {
    * only one version, as if it were pinned.
    */
   fitEtcd(cluster: ClusterVersions): Promise<VersionConflict | null> {
-    return this.#ask((machine) => versionConflictWithCluster(versionOn(machine), cluster));
+    return this.#read((machine) => versionConflictWithCluster(versionOn(machine), cluster));
   }
 
   fetchEtcd(): Promise<void> {
-    return this.#ask(() => undefined);
+    return this.#read(() => undefined);
   }
 
   adoptEtcd(): Promise<EtcdProcess | null> {
-    return this.#ask(({ etcd }) => (etcd?.isRunning ? this.#held(etcd) : null));
+    return this.#read(({ etcd }) => (etcd?.isRunning ? this.#toProcessHandle(etcd) : null));
   }
 
   /** Always true: no disk here is a copy of another machine's. */
   hasLastEtcdEnded(): Promise<boolean> {
-    return this.#ask(() => true);
+    return this.#read(() => true);
   }
 
   /** Launches etcd even if the disk has errors, which etcd then detects itself. */
   launchEtcd(launch: EtcdLaunch, name: string): Promise<EtcdProcess> {
-    return this.#change((machine) => {
+    return this.#mutate((machine) => {
       const { config, disk, address: host, world } = machine;
       const version = launch.settings?.version ?? versionOn(machine);
       if (machine.etcd?.isRunning)
         throw new Error('etcd is already running on this data directory');
       if (machine.launchEnds !== null) {
-        const isLater = machine.launchEnds === 'newer-data' && disk.isEmpty;
-        return immediatelyExitingEtcd(isLater ? 'bad-flags' : machine.launchEnds, machine.world);
+        const isNewerDataOnEmptyDisk = machine.launchEnds === 'newer-data' && disk.isEmpty;
+        return immediatelyExitingEtcd(
+          isNewerDataOnEmptyDisk ? 'bad-flags' : machine.launchEnds,
+          machine.world,
+        );
       }
       if (launch.settings && unknownFlag in launch.settings.flags) {
         return immediatelyExitingEtcd('bad-flags', machine.world);
@@ -297,20 +307,20 @@ export class SimulatedHost implements Host {
       machine.etcdFallback = launch.fallback;
       const { certificates } = machine;
       machine.certificates = { ...certificates, inEtcd: certificates.trusted };
-      return this.#held(etcd);
+      return this.#toProcessHandle(etcd);
     });
   }
 
   vitalSigns(): Promise<VitalSigns> {
-    return this.#ask(({ etcd }) =>
+    return this.#read(({ etcd }) =>
       etcd?.isPaused === true
         ? { condition: 'stopped', responds: false, serves: false }
         : { condition: 'other', responds: true, serves: false },
     );
   }
 
-  #held(etcd: SimulatedEtcd): EtcdProcess {
-    const life = this.#life;
+  #toProcessHandle(etcd: SimulatedEtcd): EtcdProcess {
+    const life = this.#process;
     const { etcdSettings: startedWith, etcdFallback: fallback } = life.machine;
     return {
       ...(startedWith === undefined ? {} : { startedWith }),
@@ -322,38 +332,38 @@ export class SimulatedHost implements Host {
     };
   }
 
-  #ask<T>(answer: (machine: Machine) => T): Promise<T> {
-    return this.#life.reach(() => this.#afterDisk(answer), false);
+  #read<T>(answer: (machine: Machine) => T): Promise<T> {
+    return this.#process.reach(() => this.#withDiskDelay(answer), false);
   }
 
-  #write<T>(act: (machine: Machine) => T): Promise<T> {
-    return this.#change((machine) => {
+  #write<T>(action: (machine: Machine) => T): Promise<T> {
+    return this.#mutate((machine) => {
       const { trouble } = machine.disk;
       if (trouble === 'EROFS' || trouble === 'EIO') {
         throw new Error(`${trouble}: the disk rejects writes`);
       }
-      return act(machine);
+      return action(machine);
     });
   }
 
-  #change<T>(act: (machine: Machine) => T): Promise<T> {
-    return this.#life.reach(
+  #mutate<T>(action: (machine: Machine) => T): Promise<T> {
+    return this.#process.reach(
       () =>
-        this.#afterDisk((machine) => {
+        this.#withDiskDelay((machine) => {
           if (machine.disk.full) throw new Error('ENOSPC: no space left on device');
           if (machine.random.chance(machine.effectsFail)) throw new Error('EIO: i/o error');
-          return act(machine);
+          return action(machine);
         }),
       true,
     );
   }
 
-  async #afterDisk<T>(act: (machine: Machine) => T): Promise<T> {
-    const { machine } = this.#life;
+  async #withDiskDelay<T>(action: (machine: Machine) => T): Promise<T> {
+    const { machine } = this.#process;
     await machine.world.passed(1 + machine.diskDelayMs);
     // The process may have been killed during the disk operation.
-    if (this.#life.time.hasEnded) return new Promise(() => undefined);
-    return act(machine);
+    if (this.#process.time.hasEnded) return new Promise(() => undefined);
+    return action(machine);
   }
 }
 
@@ -364,14 +374,14 @@ function immediatelyExitingEtcd(kind: EtcdExitKind, world: Machine['world']): Et
   return { pid: 1, exited, stop: () => exited, release: () => undefined };
 }
 
-function unseen(problem: string): HostSurvey {
+function unknownDataResult(problem: string): HostCheck {
   return { data: { kind: 'unknown', problem }, abandonedStart: false, stamp: null };
 }
 
 function dataOn(
   { state, data }: Machine['disk'],
   isDamageHidden: boolean,
-  reach: LogReach | null,
+  reach: LogHighWaterMark | null,
 ): OwnData {
   if (state === 'none') return { kind: 'none' };
   if (state === 'unreadable' && !isDamageHidden) {
@@ -380,8 +390,8 @@ function dataOn(
   const member = ownerOf(data);
   if (data === null) return { kind: 'readable', member };
   const logEnd = endOfLog(data);
-  const seen = withAbsentees({ kind: 'readable', member, logEnd }, reach);
-  return withLastMember(withReach(seen, reach), reach);
+  const observed = withAbsentVoters({ kind: 'readable', member, logEnd }, reach);
+  return withLastMember(withHighWaterMark(observed, reach), reach);
 }
 
 function versionOn({ etcdVersion }: E2dProcess['machine']): string {

@@ -1,4 +1,4 @@
-import type { LogReach } from '../../machines/disk-facts.ts';
+import type { LogHighWaterMark } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
 import type { Identity } from '../../machines/facts.ts';
 import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';
@@ -7,34 +7,34 @@ import { refuseStep } from '../../machines/tls-migration/refuse-step.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { SeenSnapshot } from '../disk/machine-mark.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
-import type { UnheardEtcd } from '../runtime/host.ts';
+import type { UngossipedEtcd } from '../runtime/host.ts';
 import { configAt, type TlsStep } from './certificates/tls-step.ts';
 import { type CertificateFiles, oldCaFiles } from './certificates/trust.ts';
 import { EtcdDisk } from './etcd/disk.ts';
 import type { EtcdProcess } from './etcd/process.ts';
-import { Life } from './life.ts';
+import { SimulatedE2dProcess } from './life.ts';
 import type { CrashPoint, Machine, SharedWorld } from './machine.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 interface MachineOptions {
   readonly random: SeededRandom;
-  readonly watcher: LifeWatcher;
+  readonly watcher: ProcessWatcher;
 }
 
 /** The time that a service manager waits before it starts e2d again. */
 const restartMs = { least: 500, most: 3_000 };
 
 /** Observes the e2d processes on a machine. */
-export interface LifeWatcher {
-  lifeBegan(life: Life): void;
-  stepped(life: Life, entry: DriverEntry): void;
+export interface ProcessWatcher {
+  onProcessStart(life: SimulatedE2dProcess): void;
+  stepped(life: SimulatedE2dProcess, entry: DriverEntry): void;
 }
 
 /** One simulated machine: its disk, its etcd, and its successive e2d processes. */
 export class SimulatedMachine implements Machine {
   readonly name: string;
   readonly address: string;
-  readonly #ownConfig: NodeConfig;
+  readonly #baseConfig: NodeConfig;
   /** A cluster size that an operator configured by mistake, or null for the correct one. */
   wrongSize: 3 | 5 | null = null;
   /** The limit that an operator restarted e2d with, or null for the scenario's limit. */
@@ -44,20 +44,20 @@ export class SimulatedMachine implements Machine {
   readonly world: SharedWorld;
   readonly random: SeededRandom;
   readonly disk = new EtcdDisk();
-  readonly lives: Life[] = [];
+  readonly lives: SimulatedE2dProcess[] = [];
   etcd: EtcdProcess | null = null;
   /** True if e2d's state directory is on the data disk, and is unmounted with it. */
   isStateOnDisk = false;
   #identity: Identity | null = null;
   /** The identity in the mount point directory, which is visible while the disk is unmounted. */
-  #identityBeneath: Identity | null = null;
+  #mountPointIdentity: Identity | null = null;
   tlsListing: TlsListing | null = null;
-  unheard: ReadonlyMap<string, UnheardEtcd> = new Map();
+  unheard: ReadonlyMap<string, UngossipedEtcd> = new Map();
   /** The TLS options that an operator has configured. */
   tlsStep: TlsStep = 'plain';
   #certificates = oldCaFiles();
   knowsDisk = false;
-  reach: LogReach | null = null;
+  reach: LogHighWaterMark | null = null;
   lastSeen: SeenSnapshot | undefined;
   /** True once this machine has lost its data. */
   dataLost = false;
@@ -82,28 +82,28 @@ export class SimulatedMachine implements Machine {
   /** True when the whole machine never comes back. */
   isGone = false;
   /** The number of holds on the service. While there is any, e2d is not restarted. */
-  #heldDown = 0;
-  readonly #watcher: LifeWatcher;
-  #life: Life | null = null;
+  #holdCount = 0;
+  readonly #watcher: ProcessWatcher;
+  #process: SimulatedE2dProcess | null = null;
 
   constructor(world: SharedWorld, config: NodeConfig, options: MachineOptions) {
     const { random, watcher } = options;
     this.#watcher = watcher;
     this.world = world;
-    this.#ownConfig = config;
+    this.#baseConfig = config;
     this.random = random;
     this.name = config.name ?? '';
     this.address = config.host;
   }
 
   /** The running e2d process, if any. */
-  get life(): Life | null {
-    return this.#life;
+  get life(): SimulatedE2dProcess | null {
+    return this.#process;
   }
 
   get config(): NodeConfig {
     const { wrongSize, isNameless, tlsStep, maxRemovalsPerHour } = this;
-    const own = configAt(tlsStep, this.#ownConfig);
+    const own = configAt(tlsStep, this.#baseConfig);
     if (wrongSize === null && !isNameless && maxRemovalsPerHour === null) return own;
     const name = isNameless ? null : own.name;
     return {
@@ -115,11 +115,11 @@ export class SimulatedMachine implements Machine {
   }
 
   get identity(): Identity | null {
-    return this.#isStateAway ? this.#identityBeneath : this.#identity;
+    return this.#isStateUnmounted ? this.#mountPointIdentity : this.#identity;
   }
 
   set identity(identity: Identity | null) {
-    if (this.#isStateAway) this.#identityBeneath = identity;
+    if (this.#isStateUnmounted) this.#mountPointIdentity = identity;
     else this.#identity = identity;
   }
 
@@ -132,20 +132,22 @@ export class SimulatedMachine implements Machine {
     this.world.etcd.linksChanged();
   }
 
-  get #isStateAway(): boolean {
+  get #isStateUnmounted(): boolean {
     return this.isStateOnDisk && !this.disk.isMounted;
   }
 
   startE2d(): void {
-    if (this.#life !== null || this.#heldDown > 0) return;
-    if (this.isStepRefused) return void this.#restartLater();
+    if (this.#process !== null || this.#holdCount > 0) return;
+    if (this.isStepRefused) return void this.#scheduleRestart();
     // e2d waits for the disk with its own files before it does anything.
-    if (this.#isStateAway && this.knowsDisk) return void this.#restartLater();
-    const life: Life = new Life(this, (entry) => this.#watcher.stepped(life, entry));
-    this.#life = life;
+    if (this.#isStateUnmounted && this.knowsDisk) return void this.#scheduleRestart();
+    const life: SimulatedE2dProcess = new SimulatedE2dProcess(this, (entry) =>
+      this.#watcher.stepped(life, entry),
+    );
+    this.#process = life;
     this.lives.push(life);
-    this.#watcher.lifeBegan(life);
-    life.begin(() => this.#ended(life));
+    this.#watcher.onProcessStart(life);
+    life.begin(() => this.#onExit(life));
   }
 
   /** e2d exits immediately if its TLS options would disconnect its member. */
@@ -157,11 +159,11 @@ export class SimulatedMachine implements Machine {
 
   /** Kills e2d with SIGKILL. etcd keeps running (S16). */
   killE2d(): void {
-    const life = this.#life;
+    const life = this.#process;
     if (life === null) return;
-    this.#life = null;
+    this.#process = null;
     life.kill();
-    this.#restartLater();
+    this.#scheduleRestart();
   }
 
   killEtcd(): void {
@@ -169,7 +171,7 @@ export class SimulatedMachine implements Machine {
   }
 
   pauseE2d(): () => void {
-    const life = this.#life;
+    const life = this.#process;
     life?.time.pause();
     return () => life?.time.resume();
   }
@@ -182,27 +184,27 @@ export class SimulatedMachine implements Machine {
 
   /** Kills e2d and keeps it down until the returned function is called. etcd keeps running. */
   holdE2d(): () => void {
-    this.#heldDown += 1;
+    this.#holdCount += 1;
     this.killE2d();
     return () => this.#release();
   }
 
   /** Kills e2d and etcd; nothing starts until the returned function is called. */
   powerOff(): () => void {
-    this.#heldDown += 1;
+    this.#holdCount += 1;
     this.killE2d();
     this.killEtcd();
     return () => this.#release();
   }
 
   /** Stops the service as an operator does. Returns the function that starts it again. */
-  stopService(hurry: boolean): () => void {
-    this.#heldDown += 1;
-    const life = this.#life;
+  stopService(isForced: boolean): () => void {
+    this.#holdCount += 1;
+    const life = this.#process;
     // A paused process handles the signal when it resumes.
     life?.time.whenRunning(() => {
       life.node.driver.send({ type: 'operator.stop.requested' });
-      if (hurry) life.node.driver.send({ type: 'operator.hurry.requested' });
+      if (isForced) life.node.driver.send({ type: 'operator.hurry.requested' });
     });
     return () => this.#release();
   }
@@ -210,23 +212,23 @@ export class SimulatedMachine implements Machine {
   /** Starts an e2d that would otherwise never come back. */
   repairService(): void {
     this.isE2dGone = false;
-    this.#heldDown = 0;
-    this.#restartLater();
+    this.#holdCount = 0;
+    this.#scheduleRestart();
   }
 
   #release(): void {
-    this.#heldDown -= 1;
-    this.#restartLater();
+    this.#holdCount -= 1;
+    this.#scheduleRestart();
   }
 
-  #ended(life: Life): void {
-    if (this.#life !== life) return;
-    this.#life = null;
-    this.#restartLater();
+  #onExit(life: SimulatedE2dProcess): void {
+    if (this.#process !== life) return;
+    this.#process = null;
+    this.#scheduleRestart();
   }
 
-  #restartLater(): void {
-    if (this.#heldDown > 0) return;
+  #scheduleRestart(): void {
+    if (this.#holdCount > 0) return;
     const { least, most } = restartMs;
     this.world.time.setTimeout(() => this.startE2d(), this.random.integer(least, most));
   }

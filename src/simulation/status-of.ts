@@ -1,4 +1,4 @@
-import { quorumWitnesses } from '../../machines/member/status.ts';
+import { peersReportingQuorum } from '../../machines/member/status.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { statusReport } from '../node/reports/status.ts';
@@ -16,7 +16,7 @@ export function statusOf(machine: SimulatedMachine, earlier?: NodeSnapshot): Sta
     faultAgeMs: 0,
     quorumSinceMs: 0,
     certificates: [],
-    distrusted: quorumWitnesses(snapshot.context).filter(({ peerUrl }) =>
+    distrusted: peersReportingQuorum(snapshot.context).filter(({ peerUrl }) =>
       world.distrusts(address, hostOf(peerUrl)),
     ),
     search: null,

@@ -2,57 +2,64 @@ import { createHash } from 'node:crypto';
 import { statePath } from '../../machines/state-path.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { ConfigChangeEvent } from './etcd/events.ts';
-import type { Life } from './life.ts';
+import type { SimulatedE2dProcess } from './life.ts';
 import type { SharedWorld } from './machine.ts';
 import type { WorldWatcher } from './world.ts';
 
 /** The number of transitions that the report of a failure shows. */
-const shown = 30;
+const tailLength = 30;
 
 /** The record of a run: a hash of all events in order, and the last transitions as text. */
 export class Trace implements WorldWatcher {
   readonly #hash = createHash('sha256');
-  readonly #last: string[] = [];
+  readonly #tail: string[] = [];
   readonly #states = new Map<string, string>();
-  readonly #lives = new Map<string, number>();
+  readonly #startCounts = new Map<string, number>();
   steps = 0;
 
-  lifeBegan(life: Life): void {
+  onProcessStart(life: SimulatedE2dProcess): void {
     const { name } = life.machine;
-    const count = (this.#lives.get(name) ?? 0) + 1;
-    this.#lives.set(name, count);
+    const count = (this.#startCounts.get(name) ?? 0) + 1;
+    this.#startCounts.set(name, count);
     this.#states.set(name, '');
     this.note(life.machine.world, `${name} e2d starts (${count})`);
   }
 
-  stepped({ machine }: Life, { event, snapshot, effects }: DriverEntry): void {
+  stepped({ machine }: SimulatedE2dProcess, { event, snapshot, effects }: DriverEntry): void {
     this.steps += 1;
     const { name, world } = machine;
     const state = statePath(snapshot.value);
-    const began = effects.flatMap((effect) => (effect.kind === 'start' ? [effect.id] : []));
-    this.#hash.update(`${world.time.nowMs()} ${name} ${event.type} ${state} ${began.join()}\n`);
-    if (this.#states.get(name) === state && began.length === 0) return;
+    const startedEffects = effects.flatMap((effect) =>
+      effect.kind === 'start' ? [effect.id] : [],
+    );
+    this.#hash.update(
+      `${world.time.nowMs()} ${name} ${event.type} ${state} ${startedEffects.join()}\n`,
+    );
+    if (this.#states.get(name) === state && startedEffects.length === 0) return;
     const from = this.#states.get(name) ?? '';
     this.#states.set(name, state);
-    const moved = from === state ? state : `${from} → ${state}`;
-    const asked = began.length === 0 ? '' : ` [${began.join(', ')}]`;
-    this.#remember(world.time.nowMs(), `${name} ${event.type.padEnd(28)} ${moved}${asked}`);
+    const transitionText = from === state ? state : `${from} → ${state}`;
+    const effectsText = startedEffects.length === 0 ? '' : ` [${startedEffects.join(', ')}]`;
+    this.#appendToTail(
+      world.time.nowMs(),
+      `${name} ${event.type.padEnd(28)} ${transitionText}${effectsText}`,
+    );
   }
 
   configChanged({ kind, memberId, atMs, votersBefore }: ConfigChangeEvent): void {
     this.#hash.update(`${atMs} ${kind} ${memberId}\n`);
-    this.#remember(atMs, `etcd  ${kind} ${memberId} (voters ${votersBefore.join(', ')})`);
+    this.#appendToTail(atMs, `etcd  ${kind} ${memberId} (voters ${votersBefore.join(', ')})`);
   }
 
   /** Records an event that is not a chart step. */
   note(world: Pick<SharedWorld, 'time'>, line: string): void {
     this.#hash.update(`${world.time.nowMs()} ${line}\n`);
-    this.#remember(world.time.nowMs(), line);
+    this.#appendToTail(world.time.nowMs(), line);
   }
 
   /** The last transitions, one per line, oldest first. */
   get tail(): readonly string[] {
-    return this.#last;
+    return this.#tail;
   }
 
   /** Returns the hash. Call it only once, at the end. */
@@ -60,12 +67,12 @@ export class Trace implements WorldWatcher {
     return this.#hash.digest('hex').slice(0, 16);
   }
 
-  #remember(atMs: number, line: string): void {
-    this.#last.push(`${stamp(atMs)} ${line}`);
-    if (this.#last.length > shown) this.#last.shift();
+  #appendToTail(atMs: number, line: string): void {
+    this.#tail.push(`${formatTime(atMs)} ${line}`);
+    if (this.#tail.length > tailLength) this.#tail.shift();
   }
 }
 
-function stamp(atMs: number): string {
+function formatTime(atMs: number): string {
   return `${(atMs / 1_000).toFixed(3).padStart(8)}s`;
 }

@@ -10,8 +10,8 @@ const timersBetweenYields = 10_000;
 /** The clock of a simulated world. It jumps from one timer to the next without waiting. */
 export class VirtualTime {
   #nowMs = 0;
-  #order = 0;
-  #ran = 0;
+  #sequence = 0;
+  #runCount = 0;
   readonly #heap: Timer[] = [];
 
   nowMs(): number {
@@ -19,10 +19,10 @@ export class VirtualTime {
   }
 
   setTimeout(run: () => void, delayMs: number): unknown {
-    this.#order += 1;
-    const timer = { dueMs: this.#nowMs + Math.max(0, delayMs), order: this.#order, run };
+    this.#sequence += 1;
+    const timer = { dueMs: this.#nowMs + Math.max(0, delayMs), order: this.#sequence, run };
     this.#heap.push(timer);
-    this.#rise(this.#heap.length - 1);
+    this.#siftUp(this.#heap.length - 1);
     return timer;
   }
 
@@ -32,7 +32,7 @@ export class VirtualTime {
 
   /** Runs all timers up to a time, and drains the promise queue after each one. */
   async runUntil(untilMs: number): Promise<void> {
-    await settled();
+    await drainPromiseQueue();
     for (;;) {
       const next = this.#heap[0];
       if (next === undefined || next.dueMs > untilMs) break;
@@ -40,9 +40,9 @@ export class VirtualTime {
       if (next.run === null) continue;
       this.#nowMs = next.dueMs;
       next.run();
-      await settled();
-      this.#ran += 1;
-      if (this.#ran % timersBetweenYields === 0) await yieldToEventLoop();
+      await drainPromiseQueue();
+      this.#runCount += 1;
+      if (this.#runCount % timersBetweenYields === 0) await yieldToEventLoop();
     }
     this.#nowMs = Math.max(this.#nowMs, untilMs);
   }
@@ -51,10 +51,10 @@ export class VirtualTime {
     const last = this.#heap.pop();
     if (last === undefined || this.#heap.length === 0) return;
     this.#heap[0] = last;
-    this.#sink(0);
+    this.#siftDown(0);
   }
 
-  #rise(from: number): void {
+  #siftUp(from: number): void {
     let at = from;
     while (at > 0) {
       const parent = (at - 1) >> 1;
@@ -63,7 +63,7 @@ export class VirtualTime {
     }
   }
 
-  #sink(from: number): void {
+  #siftDown(from: number): void {
     let at = from;
     for (;;) {
       const left = 2 * at + 1;
@@ -92,7 +92,7 @@ export class VirtualTime {
 }
 
 /** Resolves once the promise queue is drained. */
-function settled(): Promise<void> {
+function drainPromiseQueue(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));
 }
 

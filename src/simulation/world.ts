@@ -10,16 +10,16 @@ import type { AcknowledgedWrite, ConfigChangeEvent } from './etcd/events.ts';
 import { EtcdModel } from './etcd/model.ts';
 import type { WorldEvent } from './events.ts';
 import { GossipNetwork } from './gossip-network.ts';
-import type { Life } from './life.ts';
+import type { SimulatedE2dProcess } from './life.ts';
 import { Links } from './links.ts';
 import type { SharedWorld } from './machine.ts';
 import { SeededRandom } from './seeded-random.ts';
-import { type LifeWatcher, SimulatedMachine } from './simulated-machine.ts';
+import { type ProcessWatcher, SimulatedMachine } from './simulated-machine.ts';
 import { SimulatedStore } from './store/simulated-store.ts';
 import { VirtualTime } from './virtual-time.ts';
 
 /** The cluster settings that a seed chooses before the run. */
-export interface ClusterDraft {
+export interface ClusterSettings {
   readonly size: 1 | 3 | 5;
   readonly healthCheckTimeoutMs: number;
   readonly learnerTimeoutMs: number;
@@ -27,10 +27,10 @@ export interface ClusterDraft {
   readonly bootstrapTimeoutMs: number;
   readonly onExit: NodeConfig['onExit'];
   /** Null if no backup store is configured. */
-  readonly snapshots: SnapshotDraft | null;
+  readonly snapshots: SnapshotSettings | null;
 }
 
-export interface SnapshotDraft {
+export interface SnapshotSettings {
   readonly intervalMs: number;
   readonly restorePolicy: 'auto' | 'manual';
   readonly verifyIntervalMs: number | null;
@@ -42,7 +42,7 @@ export interface SnapshotDraft {
 }
 
 /** Observes a whole world. */
-export interface WorldWatcher extends LifeWatcher {
+export interface WorldWatcher extends ProcessWatcher {
   configChanged(event: ConfigChangeEvent): void;
   happened?(event: WorldEvent): void;
 }
@@ -79,10 +79,10 @@ export class World implements SharedWorld {
   hasCertificates = false;
   /** The CA rotation phase, or null if there is no rotation. */
   authorityPhase: RotationPhase | null = null;
-  readonly #draft: ClusterDraft;
+  readonly #draft: ClusterSettings;
   readonly #watchers: readonly WorldWatcher[];
 
-  constructor(seed: number, draft: ClusterDraft, watchers: readonly WorldWatcher[]) {
+  constructor(seed: number, draft: ClusterSettings, watchers: readonly WorldWatcher[]) {
     this.random = new SeededRandom(seed);
     this.#draft = draft;
     this.#watchers = watchers;
@@ -129,18 +129,18 @@ export class World implements SharedWorld {
     return added;
   }
 
-  lifeBegan(life: Life): void {
-    for (const watcher of this.#watchers) watcher.lifeBegan(life);
+  onProcessStart(life: SimulatedE2dProcess): void {
+    for (const watcher of this.#watchers) watcher.onProcessStart(life);
   }
 
-  stepped(life: Life, entry: DriverEntry): void {
+  stepped(life: SimulatedE2dProcess, entry: DriverEntry): void {
     for (const watcher of this.#watchers) watcher.stepped(life, entry);
   }
 
   happened(event: WorldEvent): void {
     if (event.kind === 'ordered' && event.order.lineage !== null) {
       this.givenUp.add(event.order.lineage);
-      if (event.order.kind === 'rebuild') this.#noteReplaced(event.order.lineage, event.machine);
+      if (event.order.kind === 'rebuild') this.#recordReplaced(event.order.lineage, event.machine);
     }
     for (const watcher of this.#watchers) watcher.happened?.(event);
   }
@@ -149,7 +149,7 @@ export class World implements SharedWorld {
    * Notes the cluster of a lineage as replaced. Until a cluster has written its record, only the
    * disk of the machine that got the request identifies it.
    */
-  #noteReplaced(lineage: string, machineName: string): void {
+  #recordReplaced(lineage: string, machineName: string): void {
     const recorded = this.etcd.acknowledged.find(
       ({ key, value }) => key === clusterRecordKey && value?.includes(JSON.stringify(lineage)),
     );
@@ -196,12 +196,12 @@ export class World implements SharedWorld {
    * Records the loss of a machine's disk, whether or not quorum survives it. An empty disk is not a
    * loss.
    */
-  noteLoss(machine: SimulatedMachine): void {
+  recordDiskLoss(machine: SimulatedMachine): void {
     const { isEmpty, everything } = machine.disk;
     if (isEmpty && everything.length === 0) return;
     // An unmounted disk is lost like any other.
     for (const { clusterId } of everything) {
-      if (!this.maySpareDiskOf(machine)) this.lostClusters.add(clusterId);
+      if (!this.canLoseDiskOf(machine)) this.lostClusters.add(clusterId);
     }
     machine.dataLost = true;
   }
@@ -210,7 +210,7 @@ export class World implements SharedWorld {
    * Checks whether a quorum of voter disks remains without this machine's disk. Losing more is a
    * disaster, which loses acknowledged writes.
    */
-  maySpareDiskOf(machine: SimulatedMachine): boolean {
+  canLoseDiskOf(machine: SimulatedMachine): boolean {
     const data = machine.disk.data ?? machine.disk.kept;
     if (data === null) return false;
     const voters =
@@ -218,16 +218,16 @@ export class World implements SharedWorld {
         .clusters()
         .get(data.clusterId)
         ?.members.filter((m) => !m.learner) ?? [];
-    const isLeft = (voter: Member) =>
+    const hasOtherDisk = (voter: Member) =>
       this.machines.some(({ disk }) => disk !== machine.disk && disk.kept?.memberId === voter.id);
-    return voters.filter(isLeft).length >= quorumOf(voters.length);
+    return voters.filter(hasOtherDisk).length >= quorumOf(voters.length);
   }
 
   /**
    * Checks whether this machine's disk can safely be rolled back to an older copy. Every other
    * voter must have all entries known to be committed, so that no quorum can miss them.
    */
-  mayForget({ disk: { kept } }: SimulatedMachine): boolean {
+  canRollBackDisk({ disk: { kept } }: SimulatedMachine): boolean {
     if (kept === null) return false;
     const { clusterId, memberId } = kept;
     const members = this.etcd.clusters().get(clusterId)?.members ?? [];
@@ -246,7 +246,7 @@ export class World implements SharedWorld {
     return this.#rollBacks.length;
   }
 
-  noteRollBack(copiedAtMs: number): void {
+  recordRollback(copiedAtMs: number): void {
     this.#rollBacks.push({ copiedAtMs, atMs: this.time.nowMs() });
   }
 
@@ -282,7 +282,11 @@ const [clientPort, peerPort, gossipPort] = [2379, 2380, 7980];
 
 const addressOf = (number: number) => `10.0.0.${number}`;
 
-function configOf(draft: ClusterDraft, number: number, addresses: readonly string[]): NodeConfig {
+function configOf(
+  draft: ClusterSettings,
+  number: number,
+  addresses: readonly string[],
+): NodeConfig {
   const host = addressOf(number);
   const client = `http://${host}:${clientPort}`;
   const peer = `http://${host}:${peerPort}`;
@@ -334,7 +338,7 @@ function configOf(draft: ClusterDraft, number: number, addresses: readonly strin
   };
 }
 
-function snapshotConfigOf(draft: SnapshotDraft): SnapshotConfig {
+function snapshotConfigOf(draft: SnapshotSettings): SnapshotConfig {
   const { intervalMs, restorePolicy, verifyIntervalMs, keepAllMs, keepCount } = draft;
   return {
     url: 'file:///var/backups/etcd',

@@ -5,22 +5,22 @@ export interface StyledPart {
 }
 
 /** The available width, and whether styles are shown. */
-interface Place {
+interface LineOptions {
   readonly columns: number;
   readonly colour: boolean;
 }
 
 /** Renders a line for the terminal, at most `columns` wide. An ellipsis marks truncation. */
-export function styledLine(parts: readonly StyledPart[], { columns, colour }: Place): string {
+export function styledLine(parts: readonly StyledPart[], { columns, colour }: LineOptions): string {
   const pieces = parts.map(({ text, sgr }) => ({ letters: [...text], sgr }));
-  const isCut = pieces.reduce((sum, { letters }) => sum + letters.length, 0) > columns;
-  let room = Math.max(0, isCut ? columns - 1 : columns);
+  const isTruncated = pieces.reduce((sum, { letters }) => sum + letters.length, 0) > columns;
+  let remaining = Math.max(0, isTruncated ? columns - 1 : columns);
   const painted = pieces.map(({ letters, sgr }) => {
-    const shown = letters.slice(0, room);
-    room -= shown.length;
+    const shown = letters.slice(0, remaining);
+    remaining -= shown.length;
     return styled(shown.join(''), sgr, colour);
   });
-  return `${painted.join('')}${isCut && columns > 0 ? '…' : ''}`;
+  return `${painted.join('')}${isTruncated && columns > 0 ? '…' : ''}`;
 }
 
 export function styled(text: string, sgr: string, colour: boolean): string {

@@ -9,7 +9,7 @@ import { refuseMismatchedCas } from './refuse-strangers.ts';
  * Before anything starts, refuses a migration step to or from TLS that would cut off this member.
  * @throws E2dError `E2D_TLS_MIGRATION`
  */
-export async function admitStep(config: NodeConfig): Promise<void> {
+export async function checkMigrationStep(config: NodeConfig): Promise<void> {
   const { stateDir, urls, tls } = config;
   const [identity, listing] = await Promise.all([readIdentity(stateDir), readListing(stateDir)]);
   const step = { peerUrl: urls.peerAdvertise, hasTls: tls !== null };

@@ -6,7 +6,7 @@ import { readTlsFile } from '../errors/tls-file.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { RotationReport } from '../etcd/pki/rotation.ts';
 import { readRotationRegister } from '../etcd/pki/rotation-register.ts';
-import { leadsTo } from '../pki/examine.ts';
+import { chainsTo } from '../pki/examine.ts';
 import { readCertificates } from '../pki/read-certificates.ts';
 
 const timeoutMs = 2_000;
@@ -23,21 +23,21 @@ export async function refuseMismatchedCas(
 ): Promise<void> {
   if (tls?.migration !== 'switch') return;
   const pool = createEndpointPool(await endpointTls(tls));
-  const ask = (url: string) => readRotationRegister(pool.at(url), { timeoutMs });
+  const readFrom = (url: string) => readRotationRegister(pool.at(url), { timeoutMs });
   const urls = others.flatMap(({ clientUrls = [] }) => clientUrls);
-  const register = await Promise.any(urls.map(ask)).catch(() => null);
+  const register = await Promise.any(urls.map(readFrom)).catch(() => null);
   pool.close();
   const [certificate, authorities] = await Promise.all(
     [tls.peer.certFile, tls.peerCaCertFile].map(async (path) => String(await readTlsFile(path))),
   );
   const own = { certificate: certificate ?? '', authorities: authorities ?? '' };
   const names = others.map(({ name }) => name);
-  const strangers = [...(register?.reports.values() ?? [])]
+  const mismatched = [...(register?.reports.values() ?? [])]
     .filter((report) => names.includes(report.node) && !acceptEachOther(own, report))
     .map(({ node }) => node);
-  if (strangers.length === 0) return;
+  if (mismatched.length === 0) return;
   throw new E2dError(
-    `This node and ${strangers.join(' and ')} have certificates from different CAs, so they ` +
+    `This node and ${mismatched.join(' and ')} have certificates from different CAs, so they ` +
       'could not connect over TLS.',
     {
       code: 'E2D_TLS_MIGRATION',
@@ -55,14 +55,15 @@ interface OwnFiles {
 }
 
 function acceptEachOther({ certificate, authorities }: OwnFiles, other: RotationReport): boolean {
-  const theirs = other.certificates.find(({ role }) => role === 'peer')?.certificate ?? '';
+  const peerCertificate = other.certificates.find(({ role }) => role === 'peer')?.certificate ?? '';
   // An unreadable certificate is unknown, which is no reason to refuse.
-  if (theirs === '') return true;
+  if (peerCertificate === '') return true;
   const trusted = other.trusted.flatMap((file) => file.authorities);
   const issuers = readCertificates(authorities).filter(({ x509 }) =>
-    leadsTo(certificate, x509.toString()),
+    chainsTo(certificate, x509.toString()),
   );
   return (
-    leadsTo(theirs, authorities) && issuers.some(({ fingerprint }) => trusted.includes(fingerprint))
+    chainsTo(peerCertificate, authorities) &&
+    issuers.some(({ fingerprint }) => trusted.includes(fingerprint))
   );
 }

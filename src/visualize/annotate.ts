@@ -8,7 +8,7 @@ import { escapeXml, unescapeXml } from './xml.ts';
  * tooltip.
  */
 export function annotate(body: string, picture: Picture): string {
-  const boxes = new Map(withInner(picture.boxes).map((box) => [`state-${box.id}`, box]));
+  const boxes = new Map(flattenBoxes(picture.boxes).map((box) => [`state-${box.id}`, box]));
   const arrows = new Map(picture.arrows.map((arrow, index) => [`arrow-${index}`, arrow]));
   return body
     .replace(/<!--[\s\S]*?-->\n?/g, '')
@@ -58,6 +58,6 @@ function titleOf(text: string): string {
   return text === '' ? '' : `<title>${escapeXml(text)}</title>\n`;
 }
 
-function withInner(boxes: readonly Box[]): readonly Box[] {
-  return boxes.flatMap((box) => [box, ...withInner(box.boxes)]);
+function flattenBoxes(boxes: readonly Box[]): readonly Box[] {
+  return boxes.flatMap((box) => [box, ...flattenBoxes(box.boxes)]);
 }

@@ -9,7 +9,7 @@ import {
   palettes,
   QUIET,
 } from './colours.ts';
-import { arrowText, bodyLines, stayingTransitions, transitionText, wrapped } from './labels.ts';
+import { arrowText, bodyLines, internalTransitions, transitionText, wrapped } from './labels.ts';
 import { type Arrow, type Box, drawPicture, type Picture, pathTo, type View } from './picture.ts';
 
 /** Renders a chart in Graphviz's DOT language, for `dot -Tsvg`. */
@@ -56,30 +56,32 @@ function writeBox(box: Box, brief: boolean): readonly string[] {
     return [`${quoted(box.id)} [${attributes({ ...dot, class: 'initial' })}]`];
   }
   if (box.state === null) {
-    const look = { style: 'rounded,dashed', color: QUIET, fontcolor: QUIET, height: 0.3 };
+    const style = { style: 'rounded,dashed', color: QUIET, fontcolor: QUIET, height: 0.3 };
     const width = inches(box.label.length * BODY_POINTS_PER_LETTER + 22);
     return [
-      `${quoted(box.id)} [${attributes({ label: box.label, width, ...look, class: box.kind })}]`,
+      `${quoted(box.id)} [${attributes({ label: box.label, width, ...style, class: box.kind })}]`,
     ];
   }
-  const body = brief ? runs(box.state) : [...describe(box), ...does(box)];
+  const body = brief ? invokedLines(box.state) : [...describe(box), ...behaviourLines(box)];
   const width = Math.max(
     box.label.length * TITLE_POINTS_PER_LETTER,
     ...body.map((line) => line.length * BODY_POINTS_PER_LETTER),
   );
   const label = [box.label, ...body].join('\n');
   return [
-    `${quoted(box.id)} [${attributes({ label, width: inches(width + 22), ...lookOf(box) })}]`,
+    `${quoted(box.id)} [${attributes({ label, width: inches(width + 22), ...styleOf(box) })}]`,
   ];
 }
 
 function writeCluster(box: Box, brief: boolean): readonly string[] {
-  const label = [box.label, ...(brief ? [] : [...describe(box), ...does(box)])].join('\n');
+  const label = [box.label, ...(brief ? [] : [...describe(box), ...behaviourLines(box)])].join(
+    '\n',
+  );
   const inner = box.boxes.flatMap((one) => writeBox(one, brief));
   const isRegion = box.boxes.some(({ kind }) => kind === 'initial');
   return [
     `subgraph ${quoted(clusterOf(box.id))} {`,
-    `  graph [${attributes({ label, margin: isRegion ? 14 : 18, ...lookOf(box) })}]`,
+    `  graph [${attributes({ label, margin: isRegion ? 14 : 18, ...styleOf(box) })}]`,
     ...inner.map((line) => `  ${line}`),
     '}',
   ];
@@ -90,18 +92,18 @@ function describe({ state }: Box): readonly string[] {
 }
 
 /** Returns the child charts or effects that a state runs. A brief box shows nothing else. */
-function runs({ invokes }: ChartState): readonly string[] {
+function invokedLines({ invokes }: ChartState): readonly string[] {
   const names = invokes.map(({ src }) => src).join(', ');
   return names === '' ? [] : wrapped(names, BODY_COLUMNS + 8);
 }
 
-function does({ state }: Box): readonly string[] {
-  const staying = state === null ? [] : stayingTransitions(state).map(transitionText);
-  const lines = state === null ? [] : [...bodyLines(state), ...staying];
+function behaviourLines({ state }: Box): readonly string[] {
+  const internal = state === null ? [] : internalTransitions(state).map(transitionText);
+  const lines = state === null ? [] : [...bodyLines(state), ...internal];
   return lines.flatMap((line) => wrapped(line, BODY_COLUMNS + 6));
 }
 
-function lookOf({ id, state, active, boxes }: Box): Attributes {
+function styleOf({ id, state, active, boxes }: Box): Attributes {
   const role = state === null ? 'resting' : colourOf(state);
   const palette: Palette = active ? ACTIVE : palettes[role];
   return {
@@ -125,7 +127,7 @@ interface ArrowPlace {
 function writeArrow({ arrow, index, boxes, brief }: ArrowPlace): string {
   const { from, to, kind, transitions } = arrow;
   const [start, end] = [pathTo(from, boxes), pathTo(to, boxes)];
-  const isBack = leadsBack(start, end, boxes);
+  const isBack = isBackEdge(start, end, boxes);
   const [tail, head] = isBack ? [end, start] : [start, end];
   const label = [...new Set(brief ? transitions.flatMap(briefText) : transitions.map(arrowText))]
     .flatMap((text) => wrapped(text, ARROW_COLUMNS))
@@ -151,7 +153,7 @@ function writeArrow({ arrow, index, boxes, brief }: ArrowPlace): string {
  * Checks whether the target is declared before the source. Such an arrow must not affect the order
  * of the boxes.
  */
-function leadsBack(start: Path, end: Path, boxes: readonly Box[]): boolean {
+function isBackEdge(start: Path, end: Path, boxes: readonly Box[]): boolean {
   let siblings = boxes;
   for (const [depth, box] of start.entries()) {
     const other = end[depth];
@@ -177,8 +179,8 @@ type Path = readonly Box[];
 /** Clips an arrow at the edge of a compound box, unless the arrow stays inside that box. */
 function edgeOf(name: 'ltail' | 'lhead', path: Path, other: Path): Attributes {
   const box = path.at(-1);
-  const isCut = box !== undefined && box.boxes.length > 0 && !other.includes(box);
-  return isCut ? { [name]: clusterOf(box.id) } : {};
+  const isClipped = box !== undefined && box.boxes.length > 0 && !other.includes(box);
+  return isClipped ? { [name]: clusterOf(box.id) } : {};
 }
 
 /** Returns the innermost box at one end of an arrow, because Graphviz connects only leaf boxes. */

@@ -26,7 +26,7 @@ export function bodyLines(state: ChartState): readonly string[] {
 }
 
 /** Returns the transitions that have no target, and so do not leave the state. */
-export function stayingTransitions(state: ChartState): readonly ChartTransition[] {
+export function internalTransitions(state: ChartState): readonly ChartTransition[] {
   return state.transitions.filter(({ targets }) => targets.length === 0);
 }
 

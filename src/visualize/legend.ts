@@ -3,19 +3,19 @@ import type { Drawing } from './drawing.ts';
 import { escapeXml } from './xml.ts';
 
 const ROW_HEIGHT = 20;
-const SIGN_WIDTH = 28;
+const SYMBOL_WIDTH = 28;
 const POINTS_PER_LETTER = 5.6;
 
 /** Draws the legend of colours, lines and symbols, in rows of at most `width`. */
 export function writeLegend(colours: ReadonlySet<StateColour>, width: number): Drawing {
-  const entries = [...ofColours(colours), ...SIGNS];
+  const entries = [...colourEntries(colours), ...SYMBOLS];
   let [x, y, widest] = [0, 0, 0];
   const written = entries.map(({ sign, meaning }) => {
-    const entryWidth = SIGN_WIDTH + 6 + meaning.length * POINTS_PER_LETTER + 16;
+    const entryWidth = SYMBOL_WIDTH + 6 + meaning.length * POINTS_PER_LETTER + 16;
     if (x > 0 && x + entryWidth > width) {
       [x, y] = [0, y + ROW_HEIGHT];
     }
-    const text = `<text x="${SIGN_WIDTH + 6}" y="10.5">${escapeXml(meaning)}</text>`;
+    const text = `<text x="${SYMBOL_WIDTH + 6}" y="10.5">${escapeXml(meaning)}</text>`;
     const group = `<g transform="translate(${Math.round(x)} ${y})">${sign}${text}</g>\n`;
     x += entryWidth;
     widest = Math.max(widest, x);
@@ -33,23 +33,23 @@ interface Entry {
   readonly meaning: string;
 }
 
-function ofColours(colours: ReadonlySet<StateColour>): readonly Entry[] {
+function colourEntries(colours: ReadonlySet<StateColour>): readonly Entry[] {
   return Object.entries(palettes)
     .filter(([colour]) => [...colours].some((one) => one === colour))
     .map(([, { fill, stroke, meaning }]) => ({ sign: box(fill, stroke), meaning }));
 }
 
-function box(fill: string, stroke: string, more = ''): string {
-  const size = `x="1" y="1" width="${SIGN_WIDTH - 2}" height="12" rx="5"`;
-  return `<rect ${size} fill="${fill}" stroke="${stroke}" stroke-width="1.3"${more}/>`;
+function box(fill: string, stroke: string, extraAttributes = ''): string {
+  const size = `x="1" y="1" width="${SYMBOL_WIDTH - 2}" height="12" rx="5"`;
+  return `<rect ${size} fill="${fill}" stroke="${stroke}" stroke-width="1.3"${extraAttributes}/>`;
 }
 
-function line(colour: string, more = ''): string {
+function line(colour: string, extraAttributes = ''): string {
   const head = `<path d="M20,3L27,7L20,11z" fill="${colour}"/>`;
-  return `<path d="M1,7H21" stroke="${colour}" fill="none"${more}/>${head}`;
+  return `<path d="M1,7H21" stroke="${colour}" fill="none"${extraAttributes}/>${head}`;
 }
 
-const SIGNS: readonly Entry[] = [
+const SYMBOLS: readonly Entry[] = [
   { sign: box(ACTIVE.fill, ACTIVE.stroke), meaning: 'active state' },
   {
     sign: box('none', QUIET, ' stroke-dasharray="4 3"'),

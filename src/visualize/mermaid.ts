@@ -22,7 +22,7 @@ export function renderMermaid(chart: Chart, view: View = {}): string {
 /** The container of the boxes and arrows that are not inside any box. */
 const TOP = '';
 
-interface Inside {
+interface BoxContainer {
   readonly boxes: readonly Box[];
   /** Arrow lines, keyed by the id of the box that contains both ends. */
   readonly lines: ReadonlyMap<string, readonly string[]>;
@@ -30,10 +30,10 @@ interface Inside {
   readonly isParallel: boolean;
 }
 
-function writeBoxes({ boxes, lines, container, isParallel }: Inside): readonly string[] {
+function writeBoxes({ boxes, lines, container, isParallel }: BoxContainer): readonly string[] {
   const shown = boxes.filter(({ kind }) => kind !== 'initial');
   const written = shown.flatMap((box, index) => {
-    const title = `state "${plain(box.label)}" as ${idOf(box.id)}`;
+    const title = `state "${sanitize(box.label)}" as ${idOf(box.id)}`;
     const separator = isParallel && index > 0 ? ['--'] : [];
     if (box.boxes.length === 0) {
       return [...separator, title];
@@ -75,7 +75,7 @@ function placeArrow(
       ...(end === to ? [] : [`→ ${keyOf(to)}`]),
     ].join(' ');
   const arrow = `${idOf(start)} --> ${idOf(end)}`;
-  return { container, texts: transitions.map((one) => `${arrow}: ${plain(text(one))}`) };
+  return { container, texts: transitions.map((one) => `${arrow}: ${sanitize(text(one))}`) };
 }
 
 /** Leaf boxes get the colour of their state. Any active box gets the active colour instead. */
@@ -93,8 +93,8 @@ function writeClasses(boxes: readonly Box[]): readonly string[] {
   const around = { ...ACTIVE, fill: ACTIVE_PARENT_FILL };
   return Object.entries({ ...palettes, around, active: ACTIVE }).flatMap(([name, palette]) => {
     const ids = members.get(name);
-    const look = `fill:${palette.fill},stroke:${palette.stroke},color:${INK}`;
-    return ids === undefined ? [] : [`classDef ${name} ${look}`, `class ${ids} ${name}`];
+    const style = `fill:${palette.fill},stroke:${palette.stroke},color:${INK}`;
+    return ids === undefined ? [] : [`classDef ${name} ${style}`, `class ${ids} ${name}`];
   });
 }
 
@@ -107,6 +107,6 @@ function keyOf(id: string): string {
 }
 
 /** Removes colons, semicolons and quotes, which are special in Mermaid. */
-function plain(text: string): string {
+function sanitize(text: string): string {
   return text.replace(/[:;"]/g, '').replace(/ +/g, ' ');
 }

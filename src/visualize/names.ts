@@ -17,7 +17,7 @@ export function nameOfGuard(guard: unknown): string {
     return ANONYMOUS;
   }
   const names = parts.map((part) =>
-    isAlternative(part) ? `(${nameOfGuard(part)})` : nameOfGuard(part),
+    isCompound(part) ? `(${nameOfGuard(part)})` : nameOfGuard(part),
   );
   return guard.name === 'not' ? `not ${names.join('')}` : names.join(` ${guard.name} `);
 }
@@ -63,7 +63,7 @@ export function nameOfAction(action: unknown): string {
 }
 
 /** `and` and `or` inside another combination need brackets. */
-function isAlternative(guard: unknown): boolean {
+function isCompound(guard: unknown): boolean {
   return typeof guard === 'function' && (guard.name === 'and' || guard.name === 'or');
 }
 
@@ -82,10 +82,10 @@ function nameOf(named: unknown): string {
  * shown.
  */
 function parametersText(parameters: unknown): string {
-  if (isPlain(parameters)) {
+  if (isPrimitive(parameters)) {
     return `(${String(parameters)})`;
   }
-  const known = Object.entries(parameters ?? {}).filter(([, value]) => isPlain(value));
+  const known = Object.entries(parameters ?? {}).filter(([, value]) => isPrimitive(value));
   const [only] = known;
   if (known.length === 1 && only !== undefined) {
     return `(${String(only[1])})`;
@@ -94,7 +94,7 @@ function parametersText(parameters: unknown): string {
   return texts.length === 0 ? '' : `(${texts.join(', ')})`;
 }
 
-function isPlain(value: unknown): value is string | number | boolean {
+function isPrimitive(value: unknown): value is string | number | boolean {
   return ['string', 'number', 'boolean'].includes(typeof value);
 }
 

@@ -62,13 +62,13 @@ export function drawPicture(chart: Chart, view: View = {}): Picture {
   const elsewhere = [...used]
     .filter((id) => all.some((state) => state.id === id))
     .filter((id) => id === scope.id || !inside.has(id))
-    .map((id) => standIn(id, 'elsewhere', shortId(chart, id)));
+    .map((id) => placeholder(id, 'elsewhere', shortId(chart, id)));
   const drawn = drawInside(scope, { opened, used, active: view.active ?? new Set() });
   return { boxes: [...drawn, ...elsewhere], arrows: [...drawn.flatMap(initialArrows), ...arrows] };
 }
 
 /** The id of the box that stands for every state inside a state. */
-function anyInside(stateId: string): string {
+function anyStateId(stateId: string): string {
   return `${stateId}.*`;
 }
 
@@ -80,10 +80,10 @@ interface Drawing {
 }
 
 function drawInside(parent: ChartState, drawing: Drawing): readonly Box[] {
-  const any = anyInside(parent.id);
+  const any = anyStateId(parent.id);
   return [
-    ...(parent.initial === null ? [] : [standIn(`${parent.initial}${INITIAL}`, 'initial', '')]),
-    ...(drawing.used.has(any) ? [standIn(any, 'any', 'any state')] : []),
+    ...(parent.initial === null ? [] : [placeholder(`${parent.initial}${INITIAL}`, 'initial', '')]),
+    ...(drawing.used.has(any) ? [placeholder(any, 'any', 'any state')] : []),
     ...parent.states.map((state) => drawState(state, drawing)),
   ];
 }
@@ -99,7 +99,7 @@ function drawState(state: ChartState, drawing: Drawing): Box {
   };
 }
 
-function standIn(id: string, kind: BoxKind, label: string): Box {
+function placeholder(id: string, kind: BoxKind, label: string): Box {
   return { id, kind, label, state: null, active: false, boxes: [] };
 }
 
@@ -145,10 +145,10 @@ function endsOf(
 ): { readonly from: string; readonly to: string } | null {
   const { source } = transition;
   const isScope = source === frame.scope.id;
-  const isSeen =
+  const isVisible =
     frame.inside.has(source) || (frame.inside.has(target) && target !== frame.scope.id);
   const isFrame = isScope && transition.trigger === 'chart.stopped';
-  if (!isSeen || isFrame || (isScope && target === source)) {
+  if (!isVisible || isFrame || (isScope && target === source)) {
     return null;
   }
   const from = boxOf(source, frame);
@@ -163,7 +163,7 @@ function endsOf(
   if (end !== undefined) {
     return { from: end.id, to };
   }
-  return { from: isScope || leadsInward ? anyInside(source) : from, to };
+  return { from: isScope || leadsInward ? anyStateId(source) : from, to };
 }
 
 function isFinal(state: ChartState): boolean {
@@ -177,8 +177,8 @@ function boxOf(id: string, { scope, opened }: Frame): string {
     return id;
   }
   const keys = id.slice(prefix.length).split('.');
-  const around = keys.map((_, index) => prefix + keys.slice(0, index + 1).join('.'));
-  return around.find((box) => !opened.has(box)) ?? id;
+  const ancestors = keys.map((_, index) => prefix + keys.slice(0, index + 1).join('.'));
+  return ancestors.find((box) => !opened.has(box)) ?? id;
 }
 
 /** Returns the boxes from the outermost one down to `id`, or none if there is no such box. */

@@ -45,15 +45,15 @@ function inRows(drawings: readonly Drawing[]): Drawing {
 }
 
 /** A picture is drawn from top to bottom, unless its width-to-height ratio would exceed this. */
-const FLAT = 3;
+const MAX_ASPECT_RATIO = 3;
 
 function layOut(graphviz: Graphviz, picture: Picture, brief: boolean): Drawing {
   const dot = writeDot(picture, brief);
-  const upright = readLayout(graphviz.dot(dot, 'svg'));
+  const vertical = readLayout(graphviz.dot(dot, 'svg'));
   const layout =
-    upright.width / upright.height > FLAT
+    vertical.width / vertical.height > MAX_ASPECT_RATIO
       ? readLayout(graphviz.dot(dot.replace('graph [', 'graph [rankdir=LR, '), 'svg'))
-      : upright;
+      : vertical;
   return { ...layout, body: annotate(layout.body, picture) };
 }
 

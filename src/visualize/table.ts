@@ -62,16 +62,16 @@ function enteredBy(
   target: string,
 ): readonly ChartState[] {
   const isInward = isWithin(target, source) && !reenter;
-  const stays = (id: string): boolean =>
+  const staysActive = (id: string): boolean =>
     isInward ? isWithin(source, id) : [source, target].every((end) => end.startsWith(`${id}.`));
   const path = withDescendants(chart.root).filter(({ id }) => isWithin(target, id));
-  const onTheWay = path.filter(({ id }) => id !== target && !stays(id));
+  const ancestors = path.filter(({ id }) => id !== target && !staysActive(id));
   return [
-    ...onTheWay.flatMap((state) => [state, ...besides(state, path).flatMap(withEntered)]),
+    ...ancestors.flatMap((state) => [state, ...otherRegions(state, path).flatMap(withEntered)]),
     ...path
       .filter(({ id }) => id === target)
       .flatMap(withEntered)
-      .filter(({ id }) => !stays(id)),
+      .filter(({ id }) => !staysActive(id)),
   ];
 }
 
@@ -80,7 +80,10 @@ function isWithin(id: string, state: string): boolean {
 }
 
 /** Returns a parallel state's regions that are not on the path, because they are entered too. */
-function besides({ kind, states }: ChartState, path: readonly ChartState[]): readonly ChartState[] {
+function otherRegions(
+  { kind, states }: ChartState,
+  path: readonly ChartState[],
+): readonly ChartState[] {
   return kind === 'parallel' ? states.filter((state) => !path.includes(state)) : [];
 }
 

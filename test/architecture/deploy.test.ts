@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { parseStoreUrl } from '../../src/backup/store/store-url.ts';
 import { etcdUnit } from '../../src/cli/release/etcd-unit.ts';
-import { findCommand, readCall } from '../../src/cli/run-cli.ts';
+import { findCommand, parseInvocation } from '../../src/cli/run-cli.ts';
 import { longestGapMs } from '../../src/config/cron.ts';
 import { options } from '../../src/config/options.ts';
 import { backupShape, manifestShape } from '../support/kubernetes-shapes.ts';
@@ -218,7 +218,7 @@ test('the Kubernetes backup job runs a valid command and uses only mounted paths
   expect(volumes[0]?.persistentVolumeClaim?.claimName).toBe(claim.metadata.name);
   const command = findCommand(args);
   if (command === undefined) throw new Error(`there is no e2d ${args.join(' ')}`);
-  const { flags } = readCall(command, args.slice(command.words.length));
+  const { flags } = parseInvocation(command, args.slice(command.words.length));
   expect(flags.problems).toEqual([]);
   const paths = [...env, ...flags.given.map(({ text: value }) => ({ value }))]
     .map(({ value = '' }) => value)

@@ -5,9 +5,9 @@ import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { rules } from '../../machines/rules.ts';
 import { commands } from '../../src/cli/commands.ts';
-import { findCommand, readCall } from '../../src/cli/run-cli.ts';
+import { findCommand, parseInvocation } from '../../src/cli/run-cli.ts';
 import { renderStatus } from '../../src/cli/status/render.ts';
-import { openFindings } from '../../src/config/given.ts';
+import { createFindings } from '../../src/config/given.ts';
 import { readValues } from '../../src/config/values.ts';
 import { degraded } from '../unit/cli/status-example.ts';
 import { projectFolder, readFiles, readProjectFile } from './project-files.ts';
@@ -81,8 +81,8 @@ function problemsOf(call: string): readonly string[] {
   if (words[0]?.startsWith('-') || words[0] === 'help') return [];
   const command = findCommand(words);
   if (command === undefined) return [`${call}: there is no such command`];
-  const { flags } = readCall(command, words.slice(command.words.length));
-  const findings = openFindings(flags);
+  const { flags } = parseInvocation(command, words.slice(command.words.length));
+  const findings = createFindings(flags);
   readValues([flags.given], findings);
   return findings.problems.map((problem) => `${call}: ${problem}`);
 }

@@ -5,7 +5,7 @@ import { rules } from '../../machines/rules.ts';
 import { type Cut, catcherOf, cutsOf, type Guard, takeOut } from '../guards/guard.ts';
 import { guards, rulesWithoutGuards } from '../guards/guards.ts';
 import { renderTable, tablePath } from '../guards/table.ts';
-import { baselineDoubts, doubtOf } from '../guards/verdict.ts';
+import { baselineDoubts, describeUncertainty } from '../guards/verdict.ts';
 import { projectFolder, readProjectFile } from './project-files.ts';
 
 const exists = (path: string): boolean => existsSync(projectFolder + path);
@@ -109,14 +109,14 @@ describe('each of these checks', () => {
   const { test: name } = catcherOf(known);
   const seen = { isTakenOut: true, broken: [], passed: [], failed: [`x > ${name}`] };
 
-  test.each<[string, Partial<Parameters<typeof doubtOf>[1]>, RegExp]>([
+  test.each<[string, Partial<Parameters<typeof describeUncertainty>[1]>, RegExp]>([
     ['whose test passes without it', { failed: [], passed: [name] }, /no test detects/],
     ['whose test is not there', { failed: ['x > another'] }, /has no test/],
     ['whose file the test does not load', { isTakenOut: false }, /does not load/],
     ['that cannot be taken out without breaking the file', { broken: ['a.ts'] }, /proves nothing/],
   ])('rejects a guard %s', (_, changes, doubt) => {
-    expect(doubtOf(known, seen)).toBeNull();
-    expect(doubtOf(known, { ...seen, ...changes })).toMatch(doubt);
+    expect(describeUncertainty(known, seen)).toBeNull();
+    expect(describeUncertainty(known, { ...seen, ...changes })).toMatch(doubt);
   });
 
   test('rejects tests that fail or do not run while all guards are in place', () => {

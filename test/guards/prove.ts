@@ -3,7 +3,7 @@ import { startVitest } from 'vitest/node';
 import { projectFolder } from '../architecture/project-files.ts';
 import { catcherOf, type Guard } from './guard.ts';
 import { TakeOut } from './take-out-plugin.ts';
-import { baselineDoubts, doubtOf, type Observed } from './verdict.ts';
+import { baselineDoubts, describeUncertainty, type Observed } from './verdict.ts';
 
 /** The result for one guard. `doubt` is null if a test detected its removal. */
 export interface Proof {
@@ -50,7 +50,7 @@ export async function proveGuards(guards: readonly Guard[]): Promise<Proofs> {
     baseline: baselineDoubts(guards, observe(baseline)),
     proofs: [...takeOuts].map(([guard, { isDone }]) => ({
       guard,
-      doubt: doubtOf(guard, { ...observe(inProject(guard.id)), isTakenOut: isDone }),
+      doubt: describeUncertainty(guard, { ...observe(inProject(guard.id)), isTakenOut: isDone }),
     })),
   };
 }

@@ -12,7 +12,7 @@ export interface Observed {
 }
 
 /** Returns why the run did not detect the removal of the guard, or null if it did. */
-export function doubtOf(guard: Guard, without: Observed): string | null {
+export function describeUncertainty(guard: Guard, without: Observed): string | null {
   const { file, test } = catcherOf(guard);
   const named = (names: readonly string[]) => names.filter((name) => name.includes(test));
   if (without.broken.length > 0) {

@@ -1,9 +1,9 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { admitToCache, withWorkDir } from '../../src/etcd/binaries/admit.ts';
+import { installToCache, withWorkDir } from '../../src/etcd/binaries/admit.ts';
 import type { EtcdBinaries } from '../../src/etcd/binaries/etcd-binaries.ts';
 import type { EtcdVersion } from '../../src/etcd/binaries/etcd-version.ts';
-import { runProgram } from '../../src/etcd/binaries/run-program.ts';
+import { runBinary } from '../../src/etcd/binaries/run-program.ts';
 
 const modules = {
   etcd: 'go.etcd.io/etcd/server/v3',
@@ -33,7 +33,7 @@ export async function buildWithGo({ version, cacheDir, signal }: GoBuild): Promi
     await writeFile(join(cwd, 'go.mod'), 'module e2d.invalid/etcd-build\n\ngo 1.24\n');
     const env = { ...process.env, GOFLAGS: '-mod=mod', GOWORK: 'off', CGO_ENABLED: '0' };
     const go = (args: readonly string[], timeoutMs: number) =>
-      runProgram('go', { args, env, cwd, signal, timeoutMs });
+      runBinary('go', { args, env, cwd, signal, timeoutMs });
     const wanted = Object.values(modules).map((module) => `${module}@v${version}`);
     await go(['get', ...wanted], fetchTimeoutMs);
     for (const [name, module] of Object.entries(modules)) {
@@ -42,6 +42,6 @@ export async function buildWithGo({ version, cacheDir, signal }: GoBuild): Promi
       await rename(built, join(dir, name));
     }
     const source = `Go modules go.etcd.io/etcd v${version}`;
-    return admitToCache({ cacheDir, dir, version, source, signal });
+    return installToCache({ cacheDir, dir, version, source, signal });
   });
 }

@@ -1,6 +1,6 @@
 import { type Flag, groupsOf } from '../../src/cli/help.ts';
 import { options, variableOf } from '../../src/config/options.ts';
-import { ownFile } from '../../src/config/own-file.ts';
+import { defaultConfigFile } from '../../src/config/own-file.ts';
 import { block, code, page, prose, table } from './markdown.ts';
 import { defaultCell, flagCell } from './option-cells.ts';
 
@@ -12,7 +12,7 @@ const introduction = [
     'data-dir: /var/lib/etcd             # key in the YAML config file',
   ]),
   'Precedence: flag, environment variable, config file, default.',
-  `The default config file is ${code(ownFile)}. It is not read if \`--data-dir\` or ` +
+  `The default config file is ${code(defaultConfigFile)}. It is not read if \`--data-dir\` or ` +
     '`--state-dir` is set by a flag or variable. Other [commands](commands.md) read the same ' +
     'file and variables to find the node.',
   [

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Entry, Header } from '../../src/journal/entry.ts';
 import { openLogs } from '../../src/journal/open-logs.ts';
 import type { Divergence } from '../../src/journal/replay/divergence.ts';
-import type { Folded } from '../../src/journal/replay/run-fold.ts';
+import type { ReplayedStep } from '../../src/journal/replay/run-fold.ts';
 import { RunReplay } from '../../src/journal/replay/run-replay.ts';
 import type { StoryName } from './stories.ts';
 
@@ -18,7 +18,7 @@ export interface RecordedRun {
   readonly header: Header;
   readonly entries: readonly Entry[];
   /** The chart at each entry; shorter than the entries where the replay diverged. */
-  readonly steps: readonly Folded[];
+  readonly steps: readonly ReplayedStep[];
   readonly divergence: Divergence | null;
 }
 

@@ -1,4 +1,4 @@
-import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
 import type { Identity, Member, MemberStatus, Peer } from '../../machines/facts.ts';
 import type { LifecycleFacts } from '../../machines/lifecycle/lifecycle-facts.ts';
 import type {
@@ -117,7 +117,7 @@ export function lifecycleFacts(changes: Partial<LifecycleFacts> = {}): Lifecycle
 }
 
 /** The result of a disk check. By default it finds no data. */
-export function hostSurvey(changes: Partial<HostSurvey> = {}): HostSurvey {
+export function hostSurvey(changes: Partial<HostCheck> = {}): HostCheck {
   return { data: { kind: 'none' }, abandonedStart: false, stamp: null, ...changes };
 }
 
@@ -131,7 +131,7 @@ export const policy: MembershipPolicy = {
 /**
  * Two samples of the leader's Raft progress with these match indexes. The commit index is 1,002.
  */
-export function raftLooks(
+export function raftSamples(
   match: Readonly<Record<string, number>>,
   later: Readonly<Record<string, number>> = {},
 ): RaftProgressPair {
@@ -155,7 +155,7 @@ export function evidence(changes: Partial<ClusterEvidence> = {}): ClusterEvidenc
       peer('c', { status: 'running', data: 'readable', liveness: 'failed' }),
       peer('d'),
     ],
-    raft: raftLooks({ ma: 1_002, mb: 1_002, mc: 990 }),
+    raft: raftSamples({ ma: 1_002, mb: 1_002, mc: 990 }),
     requiredSize: 3,
     isLocked: true,
     removedLastHour: [],

@@ -1,4 +1,4 @@
-import type { SeenSpan } from '../../machines/backup/chain.ts';
+import type { WriteTimeRange } from '../../machines/backup/chain.ts';
 import type { CoverageRecord } from '../../machines/backup/coverage-records.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { Catalogue } from '../../src/backup/catalogue/read-catalogue.ts';
@@ -18,7 +18,7 @@ export const second = (count: number) => NOW_MS + count * 1_000;
 
 export interface Write {
   readonly value: string;
-  readonly seen: SeenSpan;
+  readonly seen: WriteTimeRange;
 }
 
 /** A backup store in memory, with real segments and snapshots that have only a record. */

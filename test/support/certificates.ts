@@ -9,7 +9,7 @@ import { AttributeTypeAndValue, RelativeDistinguishedNames } from 'pkijs';
 import type { KeyPair } from '../../src/pki/authority.ts';
 import { signedCertificate } from '../../src/pki/certificate.ts';
 import type { Subject } from '../../src/pki/distinguished-names.ts';
-import { authorityExtensions, extendedKeyUsage, subjectAltName } from '../../src/pki/extensions.ts';
+import { caExtensions, extendedKeyUsage, subjectAltName } from '../../src/pki/extensions.ts';
 import { privateKeyPem } from '../../src/pki/keys.ts';
 import { usageOids } from '../../src/pki/profiles.ts';
 
@@ -105,7 +105,7 @@ function anyName({ commonName, organizations = [] }: Subject): RelativeDistingui
   return RelativeDistinguishedNames.fromBER(new asn1js.Sequence({ value }).toBER());
 }
 
-type Extensions = ReturnType<typeof authorityExtensions>;
+type Extensions = ReturnType<typeof caExtensions>;
 
 /**
  * Uses RSA only if a test asks for a length, because generating an RSA key takes up to a second.
@@ -119,5 +119,5 @@ function newKey(rsaBits?: number): KeyObject {
 }
 
 function asAuthority(key: KeyObject): Extensions {
-  return authorityExtensions(createPublicKey(key));
+  return caExtensions(createPublicKey(key));
 }

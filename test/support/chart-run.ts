@@ -1,5 +1,5 @@
 import type { AnyEventObject } from 'xstate';
-import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { HostCheck } from '../../machines/disk-facts.ts';
 import type { NodeEffects, NodeObservers } from '../../machines/effects.ts';
 import type { Identity, MembersObservation } from '../../machines/facts.ts';
 import type { ChartName } from '../../machines/index.ts';
@@ -23,7 +23,7 @@ export class ChartRun {
   readonly #asked = new Map<string, unknown>();
   readonly #timers = new Map<string, Extract<StepEffect, { readonly kind: 'schedule' }>>();
   /** What the next disk checks report. If null, they confirm what the chart believes. */
-  host: HostSurvey | null = null;
+  host: HostCheck | null = null;
   /** If false, a disk check stays open, so that a test can make it fail. */
   answersDiskChecks = true;
 
@@ -111,7 +111,7 @@ export class ChartRun {
   }
 
   /** Reports another disk check with the result `host`. */
-  looks(host: HostSurvey | null = this.host): this {
+  looks(host: HostCheck | null = this.host): this {
     this.host = host;
     return this.#step(hostSeen(this.#snapshot, host));
   }
@@ -126,7 +126,7 @@ export class ChartRun {
   }
 }
 
-function hostSeen({ context }: NodeSnapshot, host: HostSurvey | null): NodeEvent {
+function hostSeen({ context }: NodeSnapshot, host: HostCheck | null): NodeEvent {
   const survey = host ?? hostSurvey({ data: context.data, stamp: 'files' });
   return { type: 'host.surveyed', atMs: 0, survey };
 }
@@ -137,7 +137,7 @@ function hostSeen({ context }: NodeSnapshot, host: HostSurvey | null): NodeEvent
  */
 export function looked(
   { snapshot, effects }: Step,
-  host: HostSurvey | null = null,
+  host: HostCheck | null = null,
 ): NodeEvent | null {
   const last = effects.findLast((one) => one.id === 'surveyHost');
   return last?.kind === 'start' ? hostSeen(snapshot, host) : null;

@@ -1,14 +1,14 @@
 import { expect } from 'vitest';
 import { E2dbError } from '../../src/e2db/errors.ts';
-import type { Answer, Pair, Request } from '../../src/e2db/etcd.ts';
+import type { KeyValuePair, Request, TxnResponse } from '../../src/e2db/etcd.ts';
 import { RowStore } from '../../src/e2db/row-store.ts';
-import { schemaFrom } from '../../src/e2db/schema.ts';
+import { parseSchema } from '../../src/e2db/schema.ts';
 import type { Secrets } from '../../src/e2db/secrets.ts';
 import { openStore, type Store } from '../../src/e2db/store.ts';
 import type { Table } from '../../src/e2db/table.ts';
 
 /** Returns all key-value pairs of a namespace, sorted by key. */
-export async function allPairs(url: string, namespace: string): Promise<readonly Pair[]> {
+export async function allPairs(url: string, namespace: string): Promise<readonly KeyValuePair[]> {
   const store = openStore(url, 5_000);
   const root = `/e2db/${namespace}/`;
   const read = { key: root, to: `${root}\xff` };
@@ -26,7 +26,7 @@ export async function expectWhole(
 ): Promise<void> {
   const pairs = await allPairs(url, namespace);
   const root = `/e2db/${namespace}/`;
-  const schema = schemaFrom(pairs.find(({ key }) => key === `${root}schema`));
+  const schema = parseSchema(pairs.find(({ key }) => key === `${root}schema`));
   const expected = new Map<string, string>();
   const known: string[] = [];
   for (const [name, stored] of Object.entries(schema.tables)) {
@@ -51,7 +51,7 @@ export async function expectWhole(
 }
 
 /** Intercepts a request. `next` forwards it to etcd. */
-export type Tamper = (request: Request, next: () => Promise<Answer>) => Promise<Answer>;
+export type Tamper = (request: Request, next: () => Promise<TxnResponse>) => Promise<TxnResponse>;
 
 /** Returns a store whose transactions pass through `tamper`. */
 export function tampered(url: string, tamper: Tamper): Store {

@@ -1,5 +1,5 @@
 import type { AnyEventObject } from 'xstate';
-import type { Fault } from '../../machines/facts.ts';
+import type { ErrorInfo } from '../../machines/facts.ts';
 import type { InspectReport, RecordingReport } from '../../machines/inspect-report.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { firstEvent, firstStep, nextStep, type Step } from '../../machines/runtime/step.ts';
@@ -55,7 +55,7 @@ export class InspectedRun {
     return this.send({ type: `xstate.done.actor.${id}`, output, actorId: id });
   }
 
-  fails(id: string, error: Fault): this {
+  fails(id: string, error: ErrorInfo): this {
     return this.send({ type: `xstate.error.actor.${id}`, error, actorId: id });
   }
 

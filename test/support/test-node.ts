@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
 import { controlSocketOf } from '../../src/config/paths.ts';
-import { type MachineMark, readMark } from '../../src/disk/machine-mark.ts';
+import { type MachineMarker, readMachineMarker } from '../../src/disk/machine-mark.ts';
 import { isRunning, killAndWait, processesIn, signal } from '../../src/playground/processes.ts';
 import { type ClientFiles, reachOverTls } from './client-access.ts';
 import { underLoad } from './deadline-under-load.ts';
@@ -209,11 +209,11 @@ export class TestNode {
   }
 
   /** Waits until the marker file, which outlives the data disk, has recorded something. */
-  async hasRecorded(what: string, isRecorded: (mark: MachineMark) => boolean): Promise<void> {
+  async hasRecorded(what: string, isRecorded: (mark: MachineMarker) => boolean): Promise<void> {
     const env = { STATE_DIRECTORY: join(this.#options.folder, 'machine') };
     await waitUntil(
       async () => {
-        const mark = await readMark({ dataDir: this.dataDir, env });
+        const mark = await readMachineMarker({ dataDir: this.dataDir, env });
         return mark !== null && isRecorded(mark);
       },
       {

@@ -1,8 +1,8 @@
 import { largest } from '../../largest.ts';
 import type { History } from '../lived.ts';
 import { orphanLogs } from './latest.ts';
-import { compactedIn, legsAfter, newestIn } from './runs.ts';
-import type { Leg, Requester, StoreContents } from './types.ts';
+import { compactedIn, newestIn, rangesAfter } from './runs.ts';
+import type { ChangeRange, Requester, StoreContents } from './types.ts';
 import { viewOf } from './view.ts';
 
 /** Revisions whose changes are not stored, or cannot be read. */
@@ -18,14 +18,14 @@ export function changesAfter(
   history: History,
   contents: StoreContents,
   requester: Requester,
-): readonly (Leg | Gap)[] {
+): readonly (ChangeRange | Gap)[] {
   const { runs, logs } = viewOf(history, contents, requester);
   const orphans = history.heir === undefined ? orphanLogs(history, contents) : [];
   const written = [...logs, ...orphans].flatMap((log) => [newestIn(log), compactedIn(log)]);
   const end = largest(written, history.snapshots[0]?.record.revision ?? 0);
-  let steps: readonly (Leg | Gap)[] = [];
+  let steps: readonly (ChangeRange | Gap)[] = [];
   for (let at = revision; at < end; ) {
-    const legs = legsAfter({ id: '', revision: at }, runs, end);
+    const legs = rangesAfter({ id: '', revision: at }, runs, end);
     const reached = legs.at(-1)?.last ?? at;
     at = runs.reduce((to, { first }) => (first > reached ? Math.min(to, first - 1) : to), end);
     steps = steps.concat(legs, at > reached ? [{ kind: 'gap', from: reached + 1, to: at }] : []);

@@ -1,18 +1,18 @@
 import { largest } from '../../largest.ts';
 import { type Candidates, candidatesFor, type SkippedSnapshot } from '../candidates.ts';
 import { type History, historiesOfLineage, historyOf } from '../lived.ts';
-import { leftAt } from '../moment.ts';
+import { branchRevision } from '../moment.ts';
 import { mayBeNewer } from '../past.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { parseSnapshotId } from '../snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
-import { ambiguous, gapBefore, reasonAgainst, refusal, revisions } from './refusals.ts';
+import { ambiguous, gapBefore, refusal, revisions, unusableReason } from './refusals.ts';
 import { compactedIn, newestIn } from './runs.ts';
 import type { Outcome, Refusal, Requester, RestorePlan, StoreContents } from './types.ts';
 import {
-  fewestLogs,
   haveSameUsers,
   lowestId,
+  minLogs,
   planFor,
   type View,
   viewOf,
@@ -41,21 +41,21 @@ export function candidatesOf({ entries, unknown }: Snapshots, requester: Request
 
 /** Plans the newest stored revision of the requester's cluster. */
 export function planLatest(all: StoreContents, requester: Requester): Outcome {
-  const contents = withoutRivals(all, requester);
+  const contents = withoutOtherLineages(all, requester);
   const found = candidatesOf(contents, requester);
   if (found.ambiguous !== null) return ambiguous(found.ambiguous);
   const failed = (entry: SnapshotEntry) => requester.unusable?.has(entry.id) === true;
-  const place = found.candidates.findIndex((entry) => !failed(entry));
-  const first = found.candidates[place];
+  const firstIndex = found.candidates.findIndex((entry) => !failed(entry));
+  const first = found.candidates[firstIndex];
   const newer: readonly SkippedSnapshot[] = [
     ...found.obstructed,
     ...found.candidates
-      .slice(0, first === undefined ? undefined : place)
+      .slice(0, first === undefined ? undefined : firstIndex)
       .map(({ id }) => ({ id, sentence: requester.unusable?.get(id) ?? '' })),
   ];
   if (first === undefined) {
     const entry = all.entries.find(({ id }) => id === newer[0]?.id);
-    return nothingUsable(newer[0] ?? found.passedOver[0], entry, requester);
+    return noUsableSnapshot(newer[0] ?? found.passedOver[0], entry, requester);
   }
   const doubts = found.inDoubt.map(({ id, problem }) => ({ id, sentence: problem }));
   return planSkipping(
@@ -76,7 +76,7 @@ export function planEndOfHistory(
   const newer = snapshots
     .slice(0, first && snapshots.indexOf(first))
     .map((entry) => ({ id: entry.id, sentence: whyUnusable(entry, requester) ?? '' }));
-  if (first === undefined) return nothingUsable(newer[0], snapshots[0], requester);
+  if (first === undefined) return noUsableSnapshot(newer[0], snapshots[0], requester);
   const entries = all.entries.filter((one) => isE2dEntry(one) && one.record.lineage === lineage);
   const unread = all.unknown
     .filter((one) => one.lineage === lineage && mayBeNewer(one, first))
@@ -100,7 +100,7 @@ function withoutRecord(first: SnapshotEntry, { entries }: Snapshots): readonly S
     }));
 }
 
-interface Skipping {
+interface SnapshotSelection {
   /** The newest usable snapshot. */
   readonly first: SnapshotEntry;
   readonly newer: readonly SkippedSnapshot[];
@@ -109,21 +109,21 @@ interface Skipping {
 }
 
 function planSkipping(
-  { first, newer, doubts }: Skipping,
+  { first, newer, doubts }: SnapshotSelection,
   contents: StoreContents,
   requester: Requester,
 ): Outcome {
   const entryOf = ({ id }: SkippedSnapshot) => contents.entries.find((one) => one.id === id);
   const blockedBy = (blocker: SkippedSnapshot, nearest: Refusal['nearest']) =>
     refusal(
-      entryOf(blocker)?.kind === 'e2d' ? reasonAgainst(entryOf(blocker), requester) : 'damaged',
+      entryOf(blocker)?.kind === 'e2d' ? unusableReason(entryOf(blocker), requester) : 'damaged',
       `Cannot restore the latest revision: the newer snapshot ${blocker.id} cannot be used, and an older one may lack its keys, users or roles. ${blocker.sentence}`,
       nearest,
     );
   const unusable = newer.flatMap((one) => entryOf(one) ?? []).filter(isE2dEntry);
   const plan = isE2dEntry(first)
     ? planEndOf(first, contents, { requester, unusable })
-    : snapshotAlone(first);
+    : snapshotOnlyPlan(first);
   if (plan.kind === 'unread') return plan;
   if (plan.kind === 'refusal')
     return { ...plan, ...(newer[0] && blockedBy(newer[0], plan.nearest)) };
@@ -137,7 +137,7 @@ function planSkipping(
   return { ...plan, skipped, warnings: [...notes, ...plan.warnings] };
 }
 
-export function snapshotAlone(entry: SnapshotEntry): RestorePlan {
+export function snapshotOnlyPlan(entry: SnapshotEntry): RestorePlan {
   return {
     kind: 'plan',
     entry,
@@ -149,7 +149,7 @@ export function snapshotAlone(entry: SnapshotEntry): RestorePlan {
   };
 }
 
-function withoutRivals(contents: StoreContents, requester: Requester): StoreContents {
+function withoutOtherLineages(contents: StoreContents, requester: Requester): StoreContents {
   const [lineage] = requester.lineages;
   if (lineage === undefined || !requester.isLineageCertain) return contents;
   const own = new Set(
@@ -159,14 +159,14 @@ function withoutRivals(contents: StoreContents, requester: Requester): StoreCont
   return { ...contents, entries };
 }
 
-function nothingUsable(
+function noUsableSnapshot(
   newest: SkippedSnapshot | undefined,
   entry: SnapshotEntry | undefined,
   requester: Requester,
 ): Refusal {
   if (newest === undefined) return refusal('noSnapshot', 'The backup store holds no snapshot.');
   return refusal(
-    entry === undefined ? 'noSnapshot' : reasonAgainst(entry, requester),
+    entry === undefined ? 'noSnapshot' : unusableReason(entry, requester),
     `No snapshot in the backup store can be restored. Snapshot ${newest.id}: ${newest.sentence}`,
   );
 }
@@ -206,7 +206,7 @@ function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOption
     if (listedFrom === undefined || listedFrom > logsFrom)
       return { kind: 'unread', lineage, logsFrom };
     const view = viewOf(history, contents, requester);
-    if (!isLast && view.logs.filter((log) => newestIn(log) > 0).length < fewestLogs) continue;
+    if (!isLast && view.logs.filter((log) => newestIn(log) > 0).length < minLogs) continue;
     const revision = Math.min(end, newestStored(newest, view, contents, requester));
     const previous = snapshots[0] ?? newest;
     const plan = planFor({ revision, previous, preferred: undefined, isPinned: false }, view);
@@ -214,12 +214,12 @@ function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOption
       const refused = conflictIn(plan, contents) ?? changesBeyond(plan, later, contents);
       return refused === null ? withGapWarning(plan, view) : { ...refused, revision };
     }
-    if (isLast) return { ...unreachable(revision, view, contents), revision };
+    if (isLast) return { ...refuseUnreachable(revision, view, contents), revision };
   }
   throw new Error('The last window always includes every snapshot.');
 }
 
-function unreachable(revision: number, view: View, contents: StoreContents): Refusal {
+function refuseUnreachable(revision: number, view: View, contents: StoreContents): Refusal {
   const what = `the latest revision (${revision})`;
   const gap = gapBefore(revision, what, view);
   const orphan = orphanLogs(view.history, contents).find((log) => newestIn(log) === revision);
@@ -239,8 +239,8 @@ function abandonedAt(
   const { lineage, revision } = newest.record;
   const source = historyOf(newest, entries).snapshots.find(({ id }) => id === restored?.id);
   const ends = [
-    leftAt(source ?? newest, { entries, restored }),
-    leftAt(newest, { entries, restored }),
+    branchRevision(source ?? newest, { entries, restored }),
+    branchRevision(newest, { entries, restored }),
     ...unusable.map(({ record: { parent } }) =>
       parent?.lineage === lineage ? parent.revision : null,
     ),
@@ -255,10 +255,13 @@ function newestStored(
   { lastSeen }: Requester,
 ): number {
   // What a machine saw before a rollback was discarded, so only this history counts.
-  const isSeenHere =
+  const isInThisHistory =
     lastSeen?.lineage === history.lineage && history.snapshots.some(({ id }) => id === lastSeen.id);
   const stored = [...logs, ...orphanLogs(history, contents)].map(newestIn);
-  return largest([...stored, isSeenHere ? (lastSeen.revision ?? 0) : 0], newest.record.revision);
+  return largest(
+    [...stored, isInThisHistory ? (lastSeen.revision ?? 0) : 0],
+    newest.record.revision,
+  );
 }
 
 /** Finds logs whose snapshot record is gone. Nothing shows their history, so none is replayed. */

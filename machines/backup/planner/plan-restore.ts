@@ -1,9 +1,9 @@
 import { currentLineage } from '../lineages.ts';
-import { type History, historiesOfLineage, historyOf, placeOf, rivalsAt } from '../lived.ts';
+import { type History, historiesOfLineage, historyIndexAt, historyOf, rivalsAt } from '../lived.ts';
 import { describePointInTime } from '../moment.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
-import { planEndOfHistory, planLatest, snapshotAlone } from './latest.ts';
+import { planEndOfHistory, planLatest, snapshotOnlyPlan } from './latest.ts';
 import { type Point, planPoint } from './point.ts';
 import { ambiguous, refusal } from './refusals.ts';
 import type { Outcome, Refusal, Requester, RestoreRequest, StoreContents } from './types.ts';
@@ -26,7 +26,7 @@ export function planRestore(
   }
   const entry = contents.entries.find((one) => one.id === id);
   if (entry === undefined) return refusal('noSnapshot', `There is no snapshot "${id}".`);
-  if (request.kind === 'snapshot') return snapshotAlone(entry);
+  if (request.kind === 'snapshot') return snapshotOnlyPlan(entry);
   if (!isE2dEntry(entry)) {
     return refusal(
       'noSnapshot',
@@ -56,7 +56,7 @@ function historyAt(
 ): History | Refusal {
   const lived = historiesOf(entries, requester);
   if ('kind' in lived) return lived;
-  const history = lived[placeOf(point, lived)] ?? lived.at(-1);
+  const history = lived[historyIndexAt(point, lived)] ?? lived.at(-1);
   const what = describePointInTime(point);
   if (history === undefined) {
     return refusal(

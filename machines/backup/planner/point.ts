@@ -1,21 +1,13 @@
 import { largest } from '../../largest.ts';
 import type { History } from '../lived.ts';
-import { describePointInTime, isBefore, type Moment } from '../moment.ts';
+import { describePointInTime, isBefore, type PointInTime } from '../moment.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
-import { gapBefore, nearestPoints, reasonAgainst, refusal } from './refusals.ts';
+import { gapBefore, nearestPoints, refusal, unusableReason } from './refusals.ts';
 import { type Bounds, boundsAt, lastRecorded } from './time.ts';
 import type { Outcome, Refusal, Requester, StoreContents } from './types.ts';
-import {
-  fewestLogs,
-  lowestId,
-  planFor,
-  type View,
-  viewOf,
-  whyUnusable,
-  windowSizes,
-} from './view.ts';
+import { lowestId, minLogs, planFor, type View, viewOf, whyUnusable, windowSizes } from './view.ts';
 
-export type Point = Exclude<Moment, { kind: 'latest' }> & { readonly from?: string };
+export type Point = Exclude<PointInTime, { kind: 'latest' }> & { readonly from?: string };
 
 /** Plans a revision or a time within one history. */
 export function planPoint(
@@ -26,14 +18,15 @@ export function planPoint(
 ): Outcome {
   const earlier = history.snapshots.filter((entry) => isBefore(entry, point));
   const [previous] = earlier;
-  if (previous === undefined) return beforeAll(point, viewOf(history, contents, requester));
+  if (previous === undefined)
+    return refuseBeforeFirstSnapshot(point, viewOf(history, contents, requester));
   const named = earlier.filter(({ id }) => id === point.from);
   let outcome: Outcome | undefined;
   for (const size of windowSizes(earlier.length)) {
     const unlisted = [...named, ...earlier.slice(0, size)].filter(
       ({ id }) => !contents.logs.has(id),
     );
-    if (unlisted.length > fewestLogs + named.length) {
+    if (unlisted.length > minLogs + named.length) {
       return { kind: 'unread', lineage: history.lineage, logsFrom: lowestId(unlisted) };
     }
     if (unlisted.length > 0) return { kind: 'unread', logsOf: unlisted };
@@ -41,10 +34,10 @@ export function planPoint(
     if (outcome.kind !== 'refusal') return outcome;
   }
   if (outcome?.kind !== 'refusal') throw new Error('There is always at least one window.');
-  const obstacle = whyUnusable(previous, requester);
-  if (obstacle === null) return outcome;
-  const message = `Cannot restore ${describePointInTime(point)}: snapshot ${previous.id} cannot be used. ${obstacle}`;
-  return refusal(reasonAgainst(previous, requester), message, outcome.nearest);
+  const blocker = whyUnusable(previous, requester);
+  if (blocker === null) return outcome;
+  const message = `Cannot restore ${describePointInTime(point)}: snapshot ${previous.id} cannot be used. ${blocker}`;
+  return refusal(unusableReason(previous, requester), message, outcome.nearest);
 }
 
 function planInView(
@@ -73,7 +66,7 @@ function planInView(
   return planFor(target, view) ?? gapBefore(revision, what, view, point.kind === 'time');
 }
 
-function beforeAll(point: Point, view: View): Refusal {
+function refuseBeforeFirstSnapshot(point: Point, view: View): Refusal {
   return refusal(
     'noSnapshot',
     `Cannot restore ${describePointInTime(point)}: the backup store has no snapshot from before it.`,

@@ -1,6 +1,6 @@
 import type { History } from '../lived.ts';
 import { takenAtMs } from '../snapshot-order.ts';
-import { wayFrom } from './runs.ts';
+import { replayPathFrom } from './runs.ts';
 import { lastRecorded } from './time.ts';
 import type { Requester, StoreContents } from './types.ts';
 import { viewOf } from './view.ts';
@@ -26,7 +26,7 @@ export function rangesOf(
   for (const entry of view.bases.toReversed()) {
     const fromRevision = entry.record.revision;
     if (fromRevision <= (ranges.at(-1)?.toRevision ?? 0)) continue;
-    const toRevision = wayFrom(entry, view.runs).revision;
+    const toRevision = replayPathFrom(entry, view.runs).revision;
     const fromMs = takenAtMs(entry);
     const toMs = heldUntil.get(toRevision) ?? fromMs;
     ranges.push({ lineage: history.lineage, fromRevision, toRevision, fromMs, toMs });

@@ -1,6 +1,6 @@
 import { defectOf, snapshotVersionBlocker } from '../defects.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
-import { wayFrom } from './runs.ts';
+import { replayPathFrom } from './runs.ts';
 import type { Refusal, Requester, RestorePoint } from './types.ts';
 import type { View } from './view.ts';
 
@@ -21,7 +21,7 @@ export function ambiguous(lineages: readonly string[]): Refusal {
 }
 
 /** Says why a snapshot that is known to be unusable cannot be restored by this requester. */
-export function reasonAgainst(
+export function unusableReason(
   entry: SnapshotEntry | undefined,
   { unusable, etcdVersion }: Requester,
 ): Refusal['reason'] {
@@ -35,12 +35,12 @@ export function nearestPoints(
   { atMost, atLeast }: { readonly atMost: number; readonly atLeast: number },
 ): readonly RestorePoint[] {
   const [before] = bases
-    .map((entry) => wayFrom(entry, runs, atMost))
+    .map((entry) => replayPathFrom(entry, runs, atMost))
     .filter(({ revision }) => revision <= atMost)
     .sort((a, b) => b.revision - a.revision);
   const [after = history.heir && { entry: history.heir, revision: history.heir.record.revision }] =
     bases
-      .map((entry) => wayFrom(entry, runs, atLeast))
+      .map((entry) => replayPathFrom(entry, runs, atLeast))
       .filter(({ revision }) => revision >= atLeast)
       .sort((a, b) => a.revision - b.revision);
   return [before, after].flatMap((point) =>

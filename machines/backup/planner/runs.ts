@@ -1,11 +1,14 @@
 import { type JoinedChain, joinChain } from '../chain.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
-import type { ChangeLog, Leg } from './types.ts';
+import type { ChangeLog, ChangeRange } from './types.ts';
 
 /** Splits a change log at its gaps into runs of consecutive revisions. */
-export function runsOf(log: ChangeLog, brokenSegments?: ReadonlySet<string>): readonly Leg[] {
+export function runsOf(
+  log: ChangeLog,
+  brokenSegments?: ReadonlySet<string>,
+): readonly ChangeRange[] {
   const { snapshotId } = log.start;
-  const runs: Leg[] = [];
+  const runs: ChangeRange[] = [];
   const listed = log.listed.filter(({ key }) => !brokenSegments?.has(key));
   const [start = log.end] = log.points;
   let chain: JoinedChain = listed.length === log.listed.length ? log : joinChain(start, listed);
@@ -24,24 +27,28 @@ export function runsOf(log: ChangeLog, brokenSegments?: ReadonlySet<string>): re
 }
 
 /** A snapshot, and how far the stored changes lead from it. */
-export interface Way {
+export interface ReplayPath {
   readonly entry: E2dEntry;
-  readonly legs: readonly Leg[];
+  readonly legs: readonly ChangeRange[];
   readonly revision: number;
 }
 
-export function wayFrom(entry: E2dEntry, runs: readonly Leg[], upTo = Infinity): Way {
-  const legs = legsAfter(entry.record, runs, upTo);
+export function replayPathFrom(
+  entry: E2dEntry,
+  runs: readonly ChangeRange[],
+  upTo = Infinity,
+): ReplayPath {
+  const legs = rangesAfter(entry.record, runs, upTo);
   return { entry, legs, revision: legs.at(-1)?.last ?? entry.record.revision };
 }
 
 /** Follows a snapshot's own log, and then any other run of the same history that continues it. */
-export function legsAfter(
+export function rangesAfter(
   snapshot: { readonly id: string; readonly revision: number },
-  runs: readonly Leg[],
+  runs: readonly ChangeRange[],
   upTo: number,
-): readonly Leg[] {
-  const legs: Leg[] = [];
+): readonly ChangeRange[] {
+  const legs: ChangeRange[] = [];
   for (let { revision } = snapshot; revision < upTo; ) {
     const first = revision + 1;
     const usable = runs.filter((run) => run.first <= first && run.last >= first);

@@ -1,5 +1,5 @@
 import { takenAtMs } from '../snapshot-order.ts';
-import type { Leg, SegmentLeg, StoreContents, Unread } from './types.ts';
+import type { ChangeRange, SegmentRange, StoreContents, Unread } from './types.ts';
 import type { View } from './view.ts';
 
 /** Snapshots and segment names are dated in whole seconds. */
@@ -82,7 +82,7 @@ function fromNames({ history, logs }: View): readonly Evidence[] {
 }
 
 /** Finds the segments of a run that hold the writes just before and after a time. */
-function segmentsAround(timeMs: number, run: Leg): readonly SegmentLeg[] {
+function segmentsAround(timeMs: number, run: ChangeRange): readonly SegmentRange[] {
   const later = run.chain.segments.filter(({ seenMs }) => seenMs + secondMs > timeMs);
   const beyond = later.findIndex(({ seenMs }) => seenMs > timeMs);
   return later

@@ -1,7 +1,7 @@
 import type { SkippedSnapshot } from '../candidates.ts';
-import type { JoinedChain, SeenSpan, Segment } from '../chain.ts';
+import type { JoinedChain, Segment, WriteTimeRange } from '../chain.ts';
 import type { CoverageRecord } from '../coverage-records.ts';
-import type { Moment } from '../moment.ts';
+import type { PointInTime } from '../moment.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../snapshot-entry.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
 
@@ -29,13 +29,13 @@ export interface StoreContents {
   /** For each lineage, the snapshot id from which all its logs have been listed. */
   readonly listedFrom: ReadonlyMap<string, string>;
   /** When each revision of a segment was written, by the segment's key. Empty if it is damaged. */
-  readonly times: ReadonlyMap<string, readonly SeenSpan[]>;
+  readonly times: ReadonlyMap<string, readonly WriteTimeRange[]>;
 }
 
 export type RestoreRequest =
   | { readonly kind: 'snapshot'; readonly id: string }
   /** With `from`, the point is in the history of the snapshot with that id. */
-  | (Moment & { readonly from?: string });
+  | (PointInTime & { readonly from?: string });
 
 /** The newest backup that a machine has seen in the store, or the one it was restored from. */
 interface LastSeen {
@@ -63,7 +63,7 @@ export interface Requester {
 }
 
 /** Consecutive revisions to read from one change log. */
-export interface Leg {
+export interface ChangeRange {
   readonly snapshotId: string;
   readonly chain: JoinedChain;
   readonly first: number;
@@ -71,16 +71,16 @@ export interface Leg {
 }
 
 /** One whole segment. */
-export interface SegmentLeg {
+export interface SegmentRange {
   readonly key: string;
-  readonly leg: Leg;
+  readonly leg: ChangeRange;
 }
 
 /** A snapshot and the changes to replay on it. */
 export interface RestorePlan {
   readonly kind: 'plan';
   readonly entry: SnapshotEntry;
-  readonly legs: readonly Leg[];
+  readonly legs: readonly ChangeRange[];
   /** The revision to restore; null if the request was for the snapshot as it is. */
   readonly revision: number | null;
   /** True if the snapshot must be rejected when its database turns out to be past `revision`. */
@@ -109,6 +109,6 @@ export interface Refusal {
 export type Unread =
   | { readonly kind: 'unread'; readonly logsOf: readonly E2dEntry[] }
   | { readonly kind: 'unread'; readonly lineage: string; readonly logsFrom: string }
-  | { readonly kind: 'unread'; readonly timesOf: readonly SegmentLeg[] };
+  | { readonly kind: 'unread'; readonly timesOf: readonly SegmentRange[] };
 
 export type Outcome = RestorePlan | Refusal | Unread;

@@ -1,8 +1,8 @@
-import { obstacleTo } from '../candidates.ts';
+import { snapshotBlocker } from '../candidates.ts';
 import type { History } from '../lived.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
-import { runsOf, type Way, wayFrom } from './runs.ts';
-import type { ChangeLog, Leg, Requester, RestorePlan, StoreContents } from './types.ts';
+import { type ReplayPath, replayPathFrom, runsOf } from './runs.ts';
+import type { ChangeLog, ChangeRange, Requester, RestorePlan, StoreContents } from './types.ts';
 
 /** The part of one history that has been listed, and what the requester can use of it. */
 export interface View {
@@ -11,7 +11,7 @@ export interface View {
   readonly bases: readonly E2dEntry[];
   readonly logs: readonly ChangeLog[];
   /** The runs of the logs that can be decrypted here. */
-  readonly runs: readonly Leg[];
+  readonly runs: readonly ChangeRange[];
 }
 
 export function viewOf(history: History, contents: StoreContents, requester: Requester): View {
@@ -31,7 +31,7 @@ export function hasKeyFor({ record }: E2dEntry, { keyIds }: Requester): boolean 
 }
 
 export function whyUnusable(entry: E2dEntry, requester: Requester): string | null {
-  return requester.unusable?.get(entry.id) ?? obstacleTo(entry, requester);
+  return requester.unusable?.get(entry.id) ?? snapshotBlocker(entry, requester);
 }
 
 export interface Target {
@@ -48,15 +48,15 @@ export function planFor(target: Target, view: View): RestorePlan | null {
   const { revision, previous, preferred, isPinned } = target;
   const { snapshots } = view.history;
   const earlier = new Set(snapshots.slice(snapshots.indexOf(previous)));
-  const rank = ({ entry, legs }: Way) =>
+  const rank = ({ entry, legs }: ReplayPath) =>
     (entry.id === preferred ? 8 : 0) +
     (haveSameUsers(entry, previous) ? 4 : 0) +
     (earlier.has(entry) ? 2 : 0) +
     // A snapshot's own log is tied to it by a running hash.
     (legs.every(({ snapshotId }) => snapshotId === entry.id) ? 1 : 0);
   const [best] = view.bases
-    .map((entry) => wayFrom(entry, view.runs, revision))
-    .filter((way) => way.revision === revision)
+    .map((entry) => replayPathFrom(entry, view.runs, revision))
+    .filter((path) => path.revision === revision)
     .sort((a, b) => rank(b) - rank(a));
   if (best === undefined) return null;
   const warnings = mayLackUsers(best, previous, view)
@@ -74,9 +74,9 @@ export function haveSameUsers({ record: a }: E2dEntry, { record: b }: E2dEntry):
   return a.usersMark === undefined || b.usersMark === undefined || a.usersMark === b.usersMark;
 }
 
-function mayLackUsers({ entry, revision }: Way, previous: E2dEntry, view: View): boolean {
-  const alike = view.history.snapshots.filter((other) => haveSameUsers(entry, other));
-  const ids = new Set(alike.map(({ id }) => id));
+function mayLackUsers({ entry, revision }: ReplayPath, previous: E2dEntry, view: View): boolean {
+  const withSameUsers = view.history.snapshots.filter((other) => haveSameUsers(entry, other));
+  const ids = new Set(withSameUsers.map(({ id }) => id));
   const hasChanged = view.logs
     .filter(({ start }) => ids.has(start.snapshotId))
     .flatMap(({ coverage }) => coverage)
@@ -86,14 +86,14 @@ function mayLackUsers({ entry, revision }: Way, previous: E2dEntry, view: View):
 }
 
 /** A log can continue for a day while other snapshots are taken, so one log is never enough. */
-export const fewestLogs = 2;
+export const minLogs = 2;
 /** The search widens quickly, because snapshots without a log cost nothing to list. */
 const widenBy = 8;
 
 /** Returns how many of the newest snapshots to look at in each round, until all are included. */
 export function windowSizes(total: number): readonly number[] {
-  const sizes = [fewestLogs];
-  for (let size = fewestLogs; size < total; size *= widenBy) sizes.push(size * widenBy);
+  const sizes = [minLogs];
+  for (let size = minLogs; size < total; size *= widenBy) sizes.push(size * widenBy);
   return sizes;
 }
 

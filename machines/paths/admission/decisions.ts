@@ -8,7 +8,7 @@ import { message } from '../../messages.ts';
 import { memberAt } from '../../quorum.ts';
 import { backoffMs } from '../../runtime/backoff.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../../runtime/chart-context.ts';
-import { because, type EffectInput, ofDecision } from '../../runtime/effect-input.ts';
+import { because, type EffectInput, reasonFromDecision } from '../../runtime/effect-input.ts';
 
 /** Each of the three paths that request a membership change has a context of this shape. */
 export const admissionContext = defineContext({
@@ -48,7 +48,7 @@ export function learnerRequest(context: AdmissionContext): EffectInput<'addLearn
     ...changeRequest(context),
     clusterId: clusterToJoin(context),
     peerUrl: context.settings.peerUrl,
-    ...ofDecision(context),
+    ...reasonFromDecision(context),
   };
 }
 
@@ -77,7 +77,7 @@ export function addressRequest(context: AdmissionContext): EffectInput<'changeMe
  * Records the cluster's answer: either the member is now listed at this node, or it is running
  * elsewhere.
  */
-export function addressPinRequest(context: AdmissionContext): EffectInput<'writeIdentity'> {
+export function addressIdentityRequest(context: AdmissionContext): EffectInput<'writeIdentity'> {
   const { identity, lastOutcome } = context;
   const { movedFrom: _, mayBeCopy: __, ...known } = identity;
   return lastOutcome?.kind === 'refused'

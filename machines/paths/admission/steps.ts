@@ -1,4 +1,4 @@
-import { securingDeadlineMs, snapshotBeforeChange } from '../../backup/snapshot-inputs.ts';
+import { preChangeSnapshotTimeoutMs, snapshotBeforeChange } from '../../backup/snapshot-inputs.ts';
 import {
   capRetryMs,
   changeIsCapped,
@@ -34,7 +34,7 @@ export const admissionSetup = chartSetup({
   actions: { recordOutcome, recordAdmission, forgetFailures },
   delays: {
     deference: 10_000,
-    securingDeadline: securingDeadlineMs,
+    securingDeadline: preChangeSnapshotTimeoutMs,
     changeRetry: changeRetryMs,
     refusalRetry: admissionRetryMs,
     capRetry: capRetryMs,

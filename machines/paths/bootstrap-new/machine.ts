@@ -7,10 +7,10 @@ import {
   launchFromPlan,
   nextPlanStep,
   planIsLaunched,
-  planPinRequest,
   planRetryMs,
   planSaysTo,
   planView,
+  savePlanStepRequest,
 } from '../plan-steps.ts';
 
 const bootstrapContext = defineContext({
@@ -86,7 +86,7 @@ const active = chart.createStateConfig({
       invoke: {
         id: 'writeIdentity',
         src: 'writeIdentity',
-        input: ({ context }) => planPinRequest(context),
+        input: ({ context }) => savePlanStepRequest(context),
         onDone: {
           target: 'pinned',
           actions: withOutput('send identity.written'),

@@ -1,11 +1,11 @@
-import type { Fault } from '../../facts.ts';
+import type { ErrorInfo } from '../../facts.ts';
 import { restartBoundsMs } from '../../member/exits.ts';
 import { etcdIsNotRunning } from '../../member/status.ts';
 import { message } from '../../messages.ts';
 import { backoffMs } from '../../runtime/backoff.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../../runtime/chart-context.ts';
 import { type Chart, chartSetup, supervised } from '../../runtime/chart-setup.ts';
-import { because, type EffectInput, ofDecision } from '../../runtime/effect-input.ts';
+import { because, type EffectInput, reasonFromDecision } from '../../runtime/effect-input.ts';
 import { withError } from '../../runtime/params.ts';
 
 const clearDataContext = defineContext({
@@ -30,14 +30,14 @@ function causeOfMove({ decision }: ClearDataContext): EffectInput<'moveDataAside
   return (decision?.kind === 'act' ? decision.moveAside : undefined) ?? 'unreadable';
 }
 
-function admittedPinRequest({ identity }: ClearDataContext): EffectInput<'writeIdentity'> {
+function admittedIdentityRequest({ identity }: ClearDataContext): EffectInput<'writeIdentity'> {
   return {
     identity,
     ...because('S8', `this node has joined as member ${identity.memberId}`),
   };
 }
 
-function recordMoveError({ failedMoves }: ClearDataContext, fault: Fault): ClearDataUpdate {
+function recordMoveError({ failedMoves }: ClearDataContext, fault: ErrorInfo): ClearDataUpdate {
   return { failedMoves: failedMoves + 1, send: [message('error.reported', fault)] };
 }
 
@@ -73,7 +73,7 @@ const active = chart.createStateConfig({
         src: 'stopEtcd',
         input: ({ context }) => ({
           graceMs: context.settings.stopGraceMs,
-          ...ofDecision(context),
+          ...reasonFromDecision(context),
         }),
         onDone: { target: 'movingAside', actions: 'send etcd.stopped', meta: { rule: 'S3' } },
         onError: {
@@ -89,7 +89,7 @@ const active = chart.createStateConfig({
         src: 'moveDataAside',
         input: ({ context }) => ({
           cause: causeOfMove(context),
-          ...ofDecision(context),
+          ...reasonFromDecision(context),
         }),
         onDone: { target: 'remembering', actions: 'send data.cleared' },
         onError: {
@@ -103,7 +103,7 @@ const active = chart.createStateConfig({
       invoke: {
         id: 'rememberAdmission',
         src: 'writeIdentity',
-        input: ({ context }) => admittedPinRequest(context),
+        input: ({ context }) => admittedIdentityRequest(context),
         onDone: { target: '#clear-data.inactive', actions: 'complete', meta: { rule: 'S8' } },
         onError: {
           target: 'faltering',

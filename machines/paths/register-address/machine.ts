@@ -1,6 +1,10 @@
 import { type Chart, supervised } from '../../runtime/chart-setup.ts';
 import { withError, withOutput } from '../../runtime/params.ts';
-import { addressPinRequest, addressRequest, admissionContext } from '../admission/decisions.ts';
+import {
+  addressIdentityRequest,
+  addressRequest,
+  admissionContext,
+} from '../admission/decisions.ts';
 import { admissionSetup, ended, refused, retrying } from '../admission/steps.ts';
 
 /** Before etcd starts, the other members must know this member by its new address only. */
@@ -44,7 +48,7 @@ const active = admissionSetup.createStateConfig({
       invoke: {
         id: 'rememberAddress',
         src: 'writeIdentity',
-        input: ({ context }) => addressPinRequest(context),
+        input: ({ context }) => addressIdentityRequest(context),
         onDone: {
           target: 'ended',
           actions: withOutput('send identity.written'),

@@ -2,7 +2,7 @@ import { knownMachines } from '../../backup/snapshot-inputs.ts';
 import type { BootstrapPlan } from '../../facts.ts';
 import { ownLineages } from '../../node/identities.ts';
 import { fetchForCopy } from '../../rolling-restart/effect-inputs.ts';
-import { because, type EffectInput, ofDecision } from '../../runtime/effect-input.ts';
+import { because, type EffectInput, reasonFromDecision } from '../../runtime/effect-input.ts';
 import type { RestoreContext } from './context.ts';
 
 const noPlan: BootstrapPlan = { id: '', coordinator: '', members: [] };
@@ -50,7 +50,7 @@ export function choiceRequest(context: RestoreContext): EffectInput<'chooseSnaps
 }
 
 export function fetchRequest(context: RestoreContext): EffectInput<'fetchAhead'> {
-  return { lineages: ownLineages(context), ...ofDecision(context) };
+  return { lineages: ownLineages(context), ...reasonFromDecision(context) };
 }
 
 export function stageRequest(context: RestoreContext): EffectInput<'stageSnapshot'> {

@@ -10,7 +10,7 @@ export const onFailed = {
 } as const;
 
 /** If etcd exits before the rollback, it is restarted first. */
-const onEtcdEnded = {
+const onEtcdExited = {
   target: 'faltering',
   actions: [
     {
@@ -38,10 +38,10 @@ export const watchServingEtcd = {
 } as const;
 
 /** Handles an exit of the etcd that serves until the rollback. */
-export const whenEtcdEnds = [
+export const whenEtcdExits = [
   { guard: 'etcdIsNotNeeded' },
-  { guard: 'proposalStands', ...onEtcdEnded, target: 'withdrawing' },
-  onEtcdEnded,
+  { guard: 'proposalStands', ...onEtcdExited, target: 'withdrawing' },
+  onEtcdExited,
 ] as const;
 
 /** Once a plan is committed, the only allowed response to a failure is to repeat the step (S4). */

@@ -1,7 +1,7 @@
 import { type Chart, supervised } from '../../runtime/chart-setup.ts';
 import { because } from '../../runtime/effect-input.ts';
 import { withData, withError, withField, withOutput } from '../../runtime/params.ts';
-import { planPinRequest } from '../plan-steps.ts';
+import { savePlanStepRequest } from '../plan-steps.ts';
 import { restoreContext } from './context.ts';
 import {
   choiceRequest,
@@ -15,7 +15,7 @@ import {
   stageRequest,
   withdrawalRequest,
 } from './effect-inputs.ts';
-import { onCommittedFailed, onFailed, watchServingEtcd, whenEtcdEnds } from './failures.ts';
+import { onCommittedFailed, onFailed, watchServingEtcd, whenEtcdExits } from './failures.ts';
 import { restoreSetup } from './setup.ts';
 
 /**
@@ -70,7 +70,7 @@ const active = restoreSetup.createStateConfig({
           onError: onFailed,
         },
       ],
-      on: { 'etcd.exited': whenEtcdEnds },
+      on: { 'etcd.exited': whenEtcdExits },
       always: { guard: 'copyHasEtcd', target: 'securing', meta: { rule: 'S2' } },
       after: {
         equippingDeadline: {
@@ -110,7 +110,7 @@ const active = restoreSetup.createStateConfig({
       entry: ['send decision.outdated', 'stepPlan'],
       invoke: watchServingEtcd,
       on: {
-        'etcd.exited': whenEtcdEnds,
+        'etcd.exited': whenEtcdExits,
         'gossip.changed': { actions: 'stepPlan' },
       },
       always: [
@@ -179,7 +179,7 @@ const active = restoreSetup.createStateConfig({
           onError: onFailed,
         },
       ],
-      on: { 'etcd.exited': whenEtcdEnds },
+      on: { 'etcd.exited': whenEtcdExits },
     },
     fetchingAhead: {
       description: 'Downloads in advance the snapshot that the coordinator is likely to choose.',
@@ -223,7 +223,7 @@ const active = restoreSetup.createStateConfig({
           onError: [{ guard: 'proposalStands', ...onFailed, target: 'withdrawing' }, onFailed],
         },
       ],
-      on: { 'etcd.exited': whenEtcdEnds },
+      on: { 'etcd.exited': whenEtcdExits },
     },
     withdrawing: {
       description: 'Withdraws this node’s proposal, because a node cannot restore it.',
@@ -258,7 +258,7 @@ const active = restoreSetup.createStateConfig({
       invoke: {
         id: 'pinRestore',
         src: 'writeIdentity',
-        input: ({ context }) => planPinRequest(context),
+        input: ({ context }) => savePlanStepRequest(context),
         onDone: {
           target: 'pinned',
           actions: withOutput('send identity.written'),

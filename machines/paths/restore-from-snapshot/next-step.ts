@@ -1,4 +1,4 @@
-import type { Fault, Peer } from '../../facts.ts';
+import type { ErrorInfo, Peer } from '../../facts.ts';
 import { isBoundByRollback } from '../../lifecycle/going-back.ts';
 import { etcdIsNotRunning } from '../../member/status.ts';
 import { decidedTo } from '../../node/current-decision.ts';
@@ -34,8 +34,8 @@ function rollbackLostANode({ order, planStep, identity, peers }: RestoreContext)
  * would come up on the data that is being moved aside.
  */
 export function replacedEtcdMayRun(context: RestoreContext): boolean {
-  const isToGoBack = context.identity.plan?.plan.snapshot?.replaces !== undefined;
-  return planIsLaunched(context) && (isToGoBack || !etcdIsNotRunning(context));
+  const isRollback = context.identity.plan?.plan.snapshot?.replaces !== undefined;
+  return planIsLaunched(context) && (isRollback || !etcdIsNotRunning(context));
 }
 
 /** This node has proposed a rebuild on its own, and has only just announced it (S15). */
@@ -45,7 +45,7 @@ export function rebuildIsProposed({ identity: { plan, requiredSize } }: RestoreC
 }
 
 /** The cluster has accepted writes since the copy that was to replace it was made (S2). */
-export function rebuildIsOutdated({ identity }: RestoreContext, { code }: Fault): boolean {
+export function rebuildIsOutdated({ identity }: RestoreContext, { code }: ErrorInfo): boolean {
   const { isRebuild, copy } = identity.plan?.plan.snapshot ?? {};
   return (isRebuild === true || copy !== undefined) && code === 'E2D_DATA_AT_STAKE';
 }

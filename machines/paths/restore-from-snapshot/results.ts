@@ -1,4 +1,4 @@
-import type { Fault, OperatorRestoreRequest, PinnedSnapshot } from '../../facts.ts';
+import type { ErrorInfo, OperatorRestoreRequest, PinnedSnapshot } from '../../facts.ts';
 import { message } from '../../messages.ts';
 import { unableToGoBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
 import { nothingPrepared, type RestoreContext, type RestoreUpdate } from './context.ts';
@@ -21,7 +21,7 @@ function approvalOf(order: OperatorRestoreRequest | null): Partial<PinnedSnapsho
 }
 
 /** No data was moved, so the next attempt starts from the beginning. */
-export function recordRestoreError(context: RestoreContext, fault: Fault): RestoreUpdate {
+export function recordRestoreError(context: RestoreContext, fault: ErrorInfo): RestoreUpdate {
   return {
     error: fault,
     planStep: null,
@@ -71,8 +71,8 @@ export function recordWithdrawal(
   context: RestoreContext,
   order: OperatorRestoreRequest | null,
 ): RestoreUpdate {
-  const leastFailures = order?.kind === 'goBack' ? 1 : 0;
-  return { choice: null, failedRestores: Math.max(context.failedRestores, leastFailures) };
+  const minFailures = order?.kind === 'goBack' ? 1 : 0;
+  return { choice: null, failedRestores: Math.max(context.failedRestores, minFailures) };
 }
 
 export function recordFetched(_: RestoreContext): RestoreUpdate {

@@ -23,23 +23,30 @@ export function renderBackupMeta({ etcdVersion, takenAtSeconds, clusterSpec }: B
 }
 
 /** Protobuf omits an empty string. */
-export const text = z
+export const optionalString = z
   .string()
   .nullish()
   .transform((value) => value ?? '');
 /** Protobuf writes 64-bit integers as strings, and other writers as numbers. */
-const integer = z
+const protobufInteger = z
   .union([z.int(), z.string().regex(/^-?\d{1,15}$/)])
   .nullish()
   .transform((value) => Number(value ?? 0));
 
-const specSchema = z.preprocess(camelKeys, z.object({ memberCount: integer, etcdVersion: text }));
+const specSchema = z.preprocess(
+  camelKeys,
+  z.object({ memberCount: protobufInteger, etcdVersion: optionalString }),
+);
 
 /** Accepts the output of any etcd-manager version: camel or snake case keys, and missing fields. */
 export const backupMetaSchema = z
   .preprocess(
     camelKeys,
-    z.object({ etcdVersion: text, timestamp: integer, clusterSpec: specSchema.nullish() }),
+    z.object({
+      etcdVersion: optionalString,
+      timestamp: protobufInteger,
+      clusterSpec: specSchema.nullish(),
+    }),
   )
   .transform(
     ({ etcdVersion, timestamp, clusterSpec }): BackupMeta => ({

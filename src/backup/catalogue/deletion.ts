@@ -14,7 +14,7 @@ export interface DeletionRequest {
   readonly forced: string;
 }
 
-const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
+const keepNothingPolicy = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
 
 /**
  * Throws `E2D_SNAPSHOT_KEPT` for snapshots that an operator may not remove: those that e2d did not
@@ -23,22 +23,29 @@ const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
 export function checkDeletion(request: DeletionRequest): void {
   const { entries, wanted, nowMs, force, forced } = request;
   for (const entry of wanted) {
-    if (entry.kind !== 'e2d') throw kept(entry.id, 'e2d did not create it, and only reads it.');
+    if (entry.kind !== 'e2d')
+      throw snapshotKeptError(entry.id, 'e2d did not create it, and only reads it.');
     if (force) continue;
     const { lineage } = entry.record;
-    const { verdicts } = planRetention({ entries, lineage, policy: nothing, nowMs, force: true });
+    const { verdicts } = planRetention({
+      entries,
+      lineage,
+      policy: keepNothingPolicy,
+      nowMs,
+      force: true,
+    });
     const verdict = verdicts.find(({ id }) => id === entry.id);
     if (verdict?.keep === true)
-      throw kept(entry.id, verdict.reason, `To remove it anyway, run: ${forced}`);
+      throw snapshotKeptError(entry.id, verdict.reason, `To remove it anyway, run: ${forced}`);
   }
 }
 
-function kept(
+function snapshotKeptError(
   id: string,
-  why: string,
+  reason: string,
   remedy = 'Remove it with the tool that created it.',
 ): E2dError {
-  return new E2dError(`Nothing was removed, because ${id} must be kept (S6): ${why}`, {
+  return new E2dError(`Nothing was removed, because ${id} must be kept (S6): ${reason}`, {
     code: 'E2D_SNAPSHOT_KEPT',
     remedy,
   });

@@ -16,20 +16,26 @@ export function findEntry(
   lineage: string | null = null,
 ): SnapshotEntry {
   if (entries.length === 0) {
-    throw unknown('The backup store has no snapshots.', 'Check the URL, or take a snapshot first.');
+    throw unknownSnapshotError(
+      'The backup store has no snapshots.',
+      'Check the URL, or take a snapshot first.',
+    );
   }
-  if (text === 'latest') return latestOf(entries, lineage);
+  if (text === 'latest') return latestSnapshot(entries, lineage);
   const exact = entries.find(({ id }) => id === text);
   if (exact !== undefined) return exact;
   const matches = text === '' ? [] : entries.filter(({ id }) => id.startsWith(text));
   const [match, ...others] = matches;
   if (match !== undefined && others.length === 0) return match;
   if (match !== undefined) {
-    throw unknown(`${matches.length} snapshot IDs start with "${text}".`, didYouMean(matches));
+    throw unknownSnapshotError(
+      `${matches.length} snapshot IDs start with "${text}".`,
+      didYouMean(matches),
+    );
   }
   const isTime = /^[\d-]+T[\d:.]+Z$/.test(text);
   const hint = isTime ? ' To restore the state at that time, use --to-time.' : '';
-  throw unknown(
+  throw unknownSnapshotError(
     `Snapshot "${text}" was not found.`,
     didYouMean(similarSnapshots(entries, text)) + hint,
   );
@@ -39,33 +45,37 @@ export function findEntry(
  * Returns the lineage that "latest" refers to: `lineage`, if the backup store has it. Throws
  * `E2D_SNAPSHOT_UNKNOWN` if the choice is ambiguous.
  */
-function historyIn(
+function resolveLineage(
   entries: readonly SnapshotEntry[],
   lineage: string | null,
 ): Extract<CurrentLineage, { kind: 'one' }> {
-  const isThere = entries.some((entry) => isE2dEntry(entry) && entry.record.lineage === lineage);
-  const current = currentLineage(entries, isThere ? lineage : null);
+  const hasLineage = entries.some((entry) => isE2dEntry(entry) && entry.record.lineage === lineage);
+  const current = currentLineage(entries, hasLineage ? lineage : null);
   if (current.kind === 'one') return current;
-  throw unknown(
+  throw unknownSnapshotError(
     `"latest" is ambiguous: the backup store has lineages ${current.leaves.join(', ')}.`,
     'Pass a snapshot ID from "e2d snapshot list".',
   );
 }
 
 /** Returns the newest snapshot without a known defect; if all have one, the newest. */
-function latestOf(entries: readonly SnapshotEntry[], lineage: string | null): SnapshotEntry {
-  const order = historyIn(entries, lineage).order.map(({ entry }) => entry);
-  const latest = order.find((entry) => defectOf(entry) === null) ?? order[0];
+function latestSnapshot(entries: readonly SnapshotEntry[], lineage: string | null): SnapshotEntry {
+  const ordered = resolveLineage(entries, lineage).order.map(({ entry }) => entry);
+  const latest = ordered.find((entry) => defectOf(entry) === null) ?? ordered[0];
   if (latest !== undefined) return latest;
-  throw unknown('The backup store has no snapshots.', 'Check the URL, or take a snapshot first.');
+  throw unknownSnapshotError(
+    'The backup store has no snapshots.',
+    'Check the URL, or take a snapshot first.',
+  );
 }
 
-const SHOWN = 3;
+const MAX_SUGGESTIONS = 3;
 
 function didYouMean(entries: readonly SnapshotEntry[]): string {
   if (entries.length === 0) return 'Run "e2d snapshot list" to see the snapshots.';
-  const shown = entries.slice(0, SHOWN).map(({ id }) => id);
-  const more = entries.length > SHOWN ? ` (and ${entries.length - SHOWN} more)` : '';
+  const shown = entries.slice(0, MAX_SUGGESTIONS).map(({ id }) => id);
+  const more =
+    entries.length > MAX_SUGGESTIONS ? ` (and ${entries.length - MAX_SUGGESTIONS} more)` : '';
   return `Did you mean ${shown.join(', or ')}?${more}`;
 }
 
@@ -78,12 +88,15 @@ function similarSnapshots(
   text: string,
 ): readonly SnapshotEntry[] {
   if (text.trim() === '') return [];
-  const within = entries.filter(({ id }) => id.includes(text));
-  if (within.length > 0) return within;
-  const alike = entries.map((entry) => ({ entry, length: commonPrefixLength(entry.id, text) }));
-  const longest = largest(alike.map(({ length }) => length));
+  const containing = entries.filter(({ id }) => id.includes(text));
+  if (containing.length > 0) return containing;
+  const prefixMatches = entries.map((entry) => ({
+    entry,
+    length: commonPrefixLength(entry.id, text),
+  }));
+  const longest = largest(prefixMatches.map(({ length }) => length));
   if (longest * 2 < text.length) return [];
-  return alike.filter(({ length }) => length === longest).map(({ entry }) => entry);
+  return prefixMatches.filter(({ length }) => length === longest).map(({ entry }) => entry);
 }
 
 function commonPrefixLength(a: string, b: string): number {
@@ -92,6 +105,6 @@ function commonPrefixLength(a: string, b: string): number {
   return length;
 }
 
-function unknown(message: string, remedy: string): E2dError {
+function unknownSnapshotError(message: string, remedy: string): E2dError {
   return new E2dError(message, { code: 'E2D_SNAPSHOT_UNKNOWN', remedy });
 }

@@ -11,16 +11,16 @@ export async function inParallel<Item, Result>(
   { atMost, signal }: { readonly atMost: number; readonly signal: AbortSignal },
 ): Promise<Result[]> {
   const failed = new AbortController();
-  const either = anySignal([signal, failed.signal]);
+  const combinedSignal = anySignal([signal, failed.signal]);
   // Every request adds a listener, so more than ten listeners is not a leak.
-  setMaxListeners(0, either);
+  setMaxListeners(0, combinedSignal);
   const results: Result[] = [];
   const queue = items.entries();
   const worker = async (): Promise<void> => {
     for (const [index, item] of queue) {
-      either.throwIfAborted();
+      combinedSignal.throwIfAborted();
       try {
-        results[index] = await work(item, either);
+        results[index] = await work(item, combinedSignal);
       } catch (error) {
         failed.abort(error);
         throw error;

@@ -10,7 +10,7 @@ export const RECORD_FILE = 'e2d.json';
 /** Written first, to distinguish an interrupted upload from the data of other tools. */
 export const UPLOAD_MARKER_FILE = 'e2d.begun.json';
 
-const PROOF_FILE = /^e2d\.proof-\d{8}T\d{6}Z\.json$/;
+const RESTORE_TEST_FILE = /^e2d\.proof-\d{8}T\d{6}Z\.json$/;
 
 export const dataKey = (id: string): string => `${id}/${DATA_FILE}`;
 export const metaKey = (id: string): string => `${id}/${META_FILE}`;
@@ -21,12 +21,12 @@ export const uploadMarkerKey = (id: string): string => `${id}/${UPLOAD_MARKER_FI
  * Returns the key of a restore test result, such as `e2d.proof-20261121T100000Z.json`. These names
  * sort by time.
  */
-export function proofKey(id: string, provenAtMs: number): string {
-  return `${id}/e2d.proof-${utcSeconds(provenAtMs).replace(/[-:]/g, '')}.json`;
+export function restoreTestKey(id: string, testedAtMs: number): string {
+  return `${id}/e2d.proof-${utcSeconds(testedAtMs).replace(/[-:]/g, '')}.json`;
 }
 
-export function isProofFile(name: string): boolean {
-  return PROOF_FILE.test(name);
+export function isRestoreTestFile(name: string): boolean {
+  return RESTORE_TEST_FILE.test(name);
 }
 
 /** The content of `e2d.begun.json`. */
@@ -35,4 +35,4 @@ export const uploadMarkerSchema = z.object({
   begunAt: z.iso.datetime(),
 });
 
-export type Begun = Readonly<z.infer<typeof uploadMarkerSchema>>;
+export type UploadMarker = Readonly<z.infer<typeof uploadMarkerSchema>>;

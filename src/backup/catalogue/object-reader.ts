@@ -1,10 +1,10 @@
 import type { z } from 'zod';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { shortened } from '../../errors/shown.ts';
+import { truncateText } from '../../errors/shown.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 
 /** The parsed object, or the problem as a clause to print after the object's name. */
-export type Reading<Value> =
+export type ReadResult<Value> =
   | { readonly ok: true; readonly value: Value }
   | {
       readonly ok: false;
@@ -27,32 +27,32 @@ const MAX_BYTES = 1 << 20;
 export class ObjectReader<Value> {
   readonly #objects: ObjectStore;
   readonly #schema: z.ZodType<Value>;
-  readonly #known = new Map<string, Reading<Value>>();
+  readonly #cache = new Map<string, ReadResult<Value>>();
 
   constructor(objects: ObjectStore, schema: z.ZodType<Value>) {
     this.#objects = objects;
     this.#schema = schema;
   }
 
-  async read({ key, sizeBytes }: StoredObject, bounds: Bounds): Promise<Reading<Value>> {
+  async read({ key, sizeBytes }: StoredObject, bounds: Bounds): Promise<ReadResult<Value>> {
     if (sizeBytes > MAX_BYTES) return tooLarge;
-    const known = this.#known.get(key);
-    if (known !== undefined) return known;
-    const first = await this.#ask(key, bounds);
-    const reading = first.ok || !first.isBroken ? first : await this.#ask(key, bounds);
-    if (reading.ok) this.#known.set(key, reading);
+    const cached = this.#cache.get(key);
+    if (cached !== undefined) return cached;
+    const first = await this.#fetch(key, bounds);
+    const reading = first.ok || !first.isBroken ? first : await this.#fetch(key, bounds);
+    if (reading.ok) this.#cache.set(key, reading);
     return reading;
   }
 
-  async #ask(key: string, bounds: Bounds): Promise<Reading<Value>> {
+  async #fetch(key: string, bounds: Bounds): Promise<ReadResult<Value>> {
     try {
-      const text = await this.#text(key, bounds);
+      const text = await this.#readText(key, bounds);
       return text === null ? tooLarge : parse(text, this.#schema);
     } catch (error) {
       bounds.signal.throwIfAborted();
       if (!(error instanceof E2dError) || error.code === 'E2D_STORE_UNREACHABLE') throw error;
-      const isGone = error.code === 'E2D_STORE_MISSING';
-      const problem = isGone
+      const isMissing = error.code === 'E2D_STORE_MISSING';
+      const problem = isMissing
         ? 'was deleted while it was being read'
         : `cannot be read: ${textOf(error)}`;
       return { ok: false, problem: problem.replace(/\.$/, ''), isBroken: false };
@@ -61,11 +61,11 @@ export class ObjectReader<Value> {
 
   /** Evicts all cached objects except `keys`, which are still in the backup store. */
   keepOnly(keys: ReadonlySet<string>): void {
-    for (const key of this.#known.keys()) if (!keys.has(key)) this.#known.delete(key);
+    for (const key of this.#cache.keys()) if (!keys.has(key)) this.#cache.delete(key);
   }
 
   /** Returns the object's text, or null if it is too large despite its listed size. */
-  async #text(key: string, bounds: Bounds): Promise<string | null> {
+  async #readText(key: string, bounds: Bounds): Promise<string | null> {
     const chunks: Uint8Array[] = [];
     let sizeBytes = 0;
     for await (const chunk of await this.#objects.read(key, bounds)) {
@@ -78,18 +78,18 @@ export class ObjectReader<Value> {
   }
 }
 
-const tooLarge = broken(`is larger than ${MAX_BYTES} bytes`);
+const tooLarge = invalidObject(`is larger than ${MAX_BYTES} bytes`);
 
-function broken(problem: string) {
+function invalidObject(problem: string) {
   return { ok: false, problem, isBroken: true } as const;
 }
 
-function parse<Value>(text: string, schema: z.ZodType<Value>): Reading<Value> {
+function parse<Value>(text: string, schema: z.ZodType<Value>): ReadResult<Value> {
   let content: unknown;
   try {
     content = JSON.parse(text);
   } catch {
-    return broken('is not valid JSON');
+    return invalidObject('is not valid JSON');
   }
   const version = versionOf(content);
   const parsed = schema.safeParse(content);
@@ -101,11 +101,13 @@ function parse<Value>(text: string, schema: z.ZodType<Value>): Reading<Value> {
   }
   // The value could be anything, including a deeply nested structure.
   if (!['undefined', 'number'].includes(typeof version))
-    return broken('has a version that is not a number');
+    return invalidObject('has a version that is not a number');
   const issues = parsed.error.issues.map(({ path, message }) =>
     path.length === 0 ? message : `${path.join('.')}: ${message}`,
   );
-  return broken(`does not match what e2d writes (${shortened(issues[0] ?? 'unknown', 300)})`);
+  return invalidObject(
+    `does not match what e2d writes (${truncateText(issues[0] ?? 'unknown', 300)})`,
+  );
 }
 
 function versionOf(content: unknown): unknown {

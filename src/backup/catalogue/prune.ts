@@ -7,9 +7,9 @@ import {
 } from '../../../machines/backup/retention.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
-import { histories } from '../../../machines/backup/snapshot-order.ts';
+import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { listChainFolders, removeChain } from '../chain/chain-folders.ts';
+import { listChangeLogs, removeChangeLog } from '../chain/chain-folders.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 import { inParallel } from './in-parallel.ts';
 import { metaKey, recordKey, UPLOAD_MARKER_FILE, uploadMarkerSchema } from './layout.ts';
@@ -47,8 +47,8 @@ export interface PruneReport {
 }
 
 /** An upload older than this is abandoned. Later snapshots measure its age; see `agesOf`. */
-const ABANDONED_MS = 24 * 3_600_000;
-const REMOVALS_AT_ONCE = 8;
+const ABANDONED_AFTER_MS = 24 * 3_600_000;
+const REMOVAL_CONCURRENCY = 8;
 
 /**
  * Removes this lineage's abandoned uploads, and its snapshots that the policy does not keep.
@@ -62,43 +62,43 @@ export async function pruneStore(
   const { objects } = catalogue.store;
   // List the change logs first. Otherwise the log of a snapshot uploaded between the two listings
   // would look orphaned.
-  const chains = await listChainFolders(objects, lineage, { signal });
+  const changeLogs = await listChangeLogs(objects, lineage, { signal });
   const { entries, names, problems, unfinished } = await catalogue.list({ signal });
-  const latest = asLatest ? histories(entries).get(lineage)?.[0]?.record.retention : null;
-  const chained = new Set(chains.keys());
+  const latest = asLatest ? snapshotsByLineage(entries).get(lineage)?.[0]?.record.retention : null;
+  const chained = new Set(changeLogs.keys());
   const plan = planRetention({ ...request, policy: latest ?? request.policy, entries, chained });
-  const going = [
+  const toRemove = [
     ...plan.verdicts.filter(({ keep }) => !keep),
     ...(await findAbandonedUploads({ entries, unfinished }, objects, request)),
   ];
   const oldest = earliestRestorePoint(plan, entries, chained);
   if (dryRun)
-    return { plan, removed: going.map(removalOf), failed: [], locked: [], problems, ...oldest };
+    return { plan, removed: toRemove.map(removalOf), failed: [], locked: [], problems, ...oldest };
   if (plan.refusal === null) {
     const orphans = [...chained].filter((id) => !names.includes(id));
     for (const id of [...plan.unchained, ...orphans]) {
-      await removeChain(objects, chains.get(id) ?? [], { signal });
+      await removeChangeLog(objects, changeLogs.get(id) ?? [], { signal });
     }
   }
   const removed: Removal[] = [];
   const failed: Removal[] = [];
   const locked: Removal[] = [];
   let unreachable = false;
-  const remove = async ({ id, reason }: Removal, either: AbortSignal): Promise<void> => {
+  const remove = async ({ id, reason }: Removal, workerSignal: AbortSignal): Promise<void> => {
     if (unreachable) return;
     try {
-      await removeSnapshot(objects, id, { signal: either });
+      await removeSnapshot(objects, id, { signal: workerSignal });
       removed.push({ id, reason });
     } catch (error) {
       const code = error instanceof E2dError ? error.code : null;
       unreachable ||= code === 'E2D_STORE_UNREACHABLE';
-      const others = code === 'E2D_STORE_LOCKED' ? locked : failed;
-      others.push({ id, reason: textOf(error) });
+      const target = code === 'E2D_STORE_LOCKED' ? locked : failed;
+      target.push({ id, reason: textOf(error) });
     }
   };
-  const oldestFirst = going.map(removalOf).sort((a, b) => (a.id < b.id ? -1 : 1));
-  catalogue.noteRemoval();
-  await inParallel(oldestFirst, remove, { atMost: REMOVALS_AT_ONCE, signal });
+  const oldestFirst = toRemove.map(removalOf).sort((a, b) => (a.id < b.id ? -1 : 1));
+  catalogue.invalidateListing();
+  await inParallel(oldestFirst, remove, { atMost: REMOVAL_CONCURRENCY, signal });
   return { plan, removed, failed, locked, problems, ...oldest };
 }
 
@@ -108,8 +108,9 @@ function earliestRestorePoint(
   entries: readonly SnapshotEntry[],
   chained: ReadonlySet<string>,
 ): Pick<PruneReport, 'reachableFrom'> {
-  const stays = ({ id, keep }: Verdict) => keep && chained.has(id) && !unchained.includes(id);
-  const oldestId = verdicts.filter(stays).at(-1)?.id;
+  const keepsChangeLog = ({ id, keep }: Verdict) =>
+    keep && chained.has(id) && !unchained.includes(id);
+  const oldestId = verdicts.filter(keepsChangeLog).at(-1)?.id;
   const reachableFrom = entries.find(({ id }) => id === oldestId)?.takenAt;
   return reachableFrom === undefined ? {} : { reachableFrom };
 }
@@ -139,28 +140,28 @@ async function findAbandonedUploads(
   { lineage, nowMs, inProgress, signal }: PruneRequest,
 ): Promise<Removal[]> {
   const reader = new ObjectReader(objects, uploadMarkerSchema);
-  const newestFirst = histories(entries).get(lineage) ?? [];
+  const newestFirst = snapshotsByLineage(entries).get(lineage) ?? [];
   const old = unfinished.filter(({ id }) => {
     const parts = parseSnapshotId(id);
     if (parts === null || inProgress?.has(id) === true) return false;
     const upload = { takenAt: utcSeconds(parts.takenAtMs) };
-    const since = newestFirst.filter(({ record }) => record.revision >= parts.revision);
-    return (agesOf([...since, upload], nowMs).get(upload) ?? 0) > ABANDONED_MS;
+    const laterSnapshots = newestFirst.filter(({ record }) => record.revision >= parts.revision);
+    return (agesOf([...laterSnapshots, upload], nowMs).get(upload) ?? 0) > ABANDONED_AFTER_MS;
   });
-  const own = await inParallel(
+  const abandoned = await inParallel(
     old,
-    async ({ id, begun }, either) => {
-      const bounds = { signal: either };
+    async ({ id, begun }, workerSignal) => {
+      const bounds = { signal: workerSignal };
       const reading = await reader.read(begun, bounds);
       if (!reading.ok || reading.value.lineage !== lineage) return [];
-      const now = await objects.list(`${id}/`, bounds);
-      const isOne = [recordKey(id), metaKey(id)];
-      if (now.some(({ key }) => isOne.includes(key))) return [];
+      const currentObjects = await objects.list(`${id}/`, bounds);
+      const completionKeys = [recordKey(id), metaKey(id)];
+      if (currentObjects.some(({ key }) => completionKeys.includes(key))) return [];
       return [{ id, reason: 'Its upload started over a day ago and never finished.' }];
     },
-    { atMost: REMOVALS_AT_ONCE, signal },
+    { atMost: REMOVAL_CONCURRENCY, signal },
   );
-  return own.flat();
+  return abandoned.flat();
 }
 
 function removalOf({ id, reason }: Removal): Removal {

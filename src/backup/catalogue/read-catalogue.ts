@@ -1,31 +1,31 @@
-import { isCutShort } from '../../../machines/backup/defects.ts';
+import { isSnapshotTruncated } from '../../../machines/backup/defects.ts';
 import { mayBeNewer } from '../../../machines/backup/past.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId, timeOfName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
-import { histories, inOrder } from '../../../machines/backup/snapshot-order.ts';
+import { snapshotsByLineage, sortSnapshots } from '../../../machines/backup/snapshot-order.ts';
 import type {
   RestoreTestRecord,
   SnapshotRecord,
 } from '../../../machines/backup/snapshot-record.ts';
-import { harmless, shortened } from '../../errors/shown.ts';
+import { sanitize, truncateText } from '../../errors/shown.ts';
 import { withLaterChanges } from '../chain/chain-folders.ts';
 import type { Bounds, OpenStore, StoredObject } from '../store/object-store.ts';
 import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
 import { inParallel } from './in-parallel.ts';
 import {
-  type Begun,
   DATA_FILE,
-  isProofFile,
+  isRestoreTestFile,
   META_FILE,
   metaKey,
   RECORD_FILE,
   UPLOAD_MARKER_FILE,
+  type UploadMarker,
   uploadMarkerSchema,
 } from './layout.ts';
-import { ObjectReader, type Reading } from './object-reader.ts';
+import { ObjectReader, type ReadResult } from './object-reader.ts';
 import { CachedObjectListing } from './seen-objects.ts';
-import { proofSchema, snapshotRecordSchema } from './snapshot-record.ts';
-import { MARK_FILE, markSchema, type StoreMark } from './store-mark.ts';
+import { restoreTestSchema, snapshotRecordSchema } from './snapshot-record.ts';
+import { STORE_MARKER_FILE, type StoreMarker, storeMarkerSchema } from './store-mark.ts';
 
 /** The content of a backup store at the time of listing. */
 export interface Listing {
@@ -56,10 +56,10 @@ export interface UnfinishedUpload {
  */
 export type VerifyStoreIdentity = (
   mark: Listing['mark'],
-  holds: (snapshotId: string) => Promise<boolean>,
+  hasSnapshot: (snapshotId: string) => Promise<boolean>,
 ) => Promise<UnknownSnapshot | null>;
 
-interface ListingBounds extends Bounds {
+interface ListOptions extends Bounds {
   readonly withHeirs?: boolean;
   /**
    * Lists only the latest snapshots, and takes the rest from a cache up to an hour old. Use it to
@@ -68,18 +68,18 @@ interface ListingBounds extends Bounds {
   readonly isLatestEnough?: boolean;
 }
 
-interface Folder {
+interface Directory {
   readonly id: string;
   readonly files: ReadonlyMap<string, StoredObject>;
 }
 
 /** A directory that counts as a snapshot, because it has e2d's or etcd-manager's metadata. */
-interface Shown extends Folder {
+interface SnapshotDirectory extends Directory {
   readonly record: StoredObject | undefined;
   readonly meta: StoredObject | undefined;
 }
 
-interface OwnFiles {
+interface E2dFiles {
   readonly data: StoredObject | undefined;
   readonly record: StoredObject;
   readonly bounds: Bounds;
@@ -91,38 +91,38 @@ interface ForeignFiles {
   readonly bounds: Bounds;
 }
 
-interface FolderReading {
+interface DirectoryResult {
   readonly entry: SnapshotEntry | null;
   readonly problems: readonly string[];
   readonly unknown?: UnknownSnapshot;
 }
 
-type Unread = Extract<Reading<unknown>, { ok: false }>;
+type ReadFailure = Extract<ReadResult<unknown>, { ok: false }>;
 
-const READS_AT_ONCE = 8;
-const LONGEST_ID = 256;
+const READ_CONCURRENCY = 8;
+const MAX_ID_LENGTH = 256;
 
 /** The snapshots in a backup store. Reuse the instance, because it caches the objects it reads. */
 export class Catalogue {
   readonly store: OpenStore;
   readonly #records: ObjectReader<SnapshotRecord>;
-  readonly #proofs: ObjectReader<RestoreTestRecord>;
+  readonly #restoreTests: ObjectReader<RestoreTestRecord>;
   readonly #metas: ObjectReader<BackupMeta>;
-  readonly #begun: ObjectReader<Begun>;
-  readonly #marks: ObjectReader<StoreMark>;
-  readonly #recognise: VerifyStoreIdentity;
-  readonly #seen: CachedObjectListing;
+  readonly #uploadMarkers: ObjectReader<UploadMarker>;
+  readonly #storeMarkers: ObjectReader<StoreMarker>;
+  readonly #verifyIdentity: VerifyStoreIdentity;
+  readonly #cachedListing: CachedObjectListing;
 
   /** Listing fails if `recognise` rejects the backup store. */
-  constructor(store: OpenStore, recognise: VerifyStoreIdentity = async () => null) {
+  constructor(store: OpenStore, verifyIdentity: VerifyStoreIdentity = async () => null) {
     this.store = store;
-    this.#recognise = recognise;
-    this.#seen = new CachedObjectListing(store.objects);
+    this.#verifyIdentity = verifyIdentity;
+    this.#cachedListing = new CachedObjectListing(store.objects);
     this.#records = new ObjectReader(store.objects, snapshotRecordSchema);
-    this.#proofs = new ObjectReader(store.objects, proofSchema);
+    this.#restoreTests = new ObjectReader(store.objects, restoreTestSchema);
     this.#metas = new ObjectReader(store.objects, backupMetaSchema);
-    this.#begun = new ObjectReader(store.objects, uploadMarkerSchema);
-    this.#marks = new ObjectReader(store.objects, markSchema);
+    this.#uploadMarkers = new ObjectReader(store.objects, uploadMarkerSchema);
+    this.#storeMarkers = new ObjectReader(store.objects, storeMarkerSchema);
   }
 
   /**
@@ -130,23 +130,19 @@ export class Catalogue {
    * listing (S1). Snapshots that are currently unreadable appear under `unknown`. Pass `withHeirs`
    * to determine which lineage continued; see `withLaterChanges`.
    */
-  async list({
-    signal,
-    withHeirs = false,
-    isLatestEnough = false,
-  }: ListingBounds): Promise<Listing> {
+  async list({ signal, withHeirs = false, isLatestEnough = false }: ListOptions): Promise<Listing> {
     const objects = await (isLatestEnough
-      ? this.#seen.listLatest({ signal })
-      : this.#seen.listAll({ signal }));
-    const { mark, remembered } = await this.#markIn(objects, { signal });
+      ? this.#cachedListing.listLatest({ signal })
+      : this.#cachedListing.listAll({ signal }));
+    const { mark, remembered } = await this.#verifyMarker(objects, { signal });
     const single = await this.store.single({ signal });
-    this.#forgetAllBut(objects);
-    const found = foldersOf(objects);
-    const folders = found.filter(({ id }) => !isUnsafeName(id));
+    this.#evictAllExcept(objects);
+    const found = directoriesOf(objects);
+    const directories = found.filter(({ id }) => !isUnsafeName(id));
     const readings = await inParallel(
-      folders.flatMap(shown),
-      (folder, either) => this.#readFolder(folder, { signal: either }),
-      { atMost: READS_AT_ONCE, signal },
+      directories.flatMap(shown),
+      (folder, workerSignal) => this.#readDirectory(folder, { signal: workerSignal }),
+      { atMost: READ_CONCURRENCY, signal },
     );
     const entries = readings.flatMap(({ entry }) => (entry === null ? [] : [entry]));
     if (single !== null) {
@@ -154,11 +150,11 @@ export class Catalogue {
       const takenAt = utcSeconds(Date.parse(modifiedAt));
       entries.push({ kind: 'single', id, takenAt, storedBytes });
     }
-    const ordered = inOrder(entries);
-    const closed = objects.flatMap(inaccessibleSnapshot);
-    const unread = [...readings.flatMap(({ unknown }) => unknown ?? []), ...closed];
-    const missed =
-      remembered && isKnownSnapshotMissing(remembered, entries, unread) ? [remembered] : [];
+    const ordered = sortSnapshots(entries);
+    const inaccessible = objects.flatMap(inaccessibleSnapshot);
+    const unreadable = [...readings.flatMap(({ unknown }) => unknown ?? []), ...inaccessible];
+    const missing =
+      remembered && isKnownSnapshotMissing(remembered, entries, unreadable) ? [remembered] : [];
     return {
       mark,
       names: [...found.map(({ id }) => id), ...(single === null ? [] : [single.name])].sort(),
@@ -167,73 +163,78 @@ export class Catalogue {
         : ordered,
       problems: [
         ...readings.flatMap(({ problems }) => problems),
-        ...closed.map(({ problem }) => problem),
+        ...inaccessible.map(({ problem }) => problem),
         ...found.filter(({ id }) => isUnsafeName(id)).map(unsafeNameMessage),
-        ...missed.map(({ problem }) => problem),
+        ...missing.map(({ problem }) => problem),
       ],
-      unknown: [...unread, ...missed],
-      unfinished: folders.flatMap(unfinishedUpload),
+      unknown: [...unreadable, ...missing],
+      unfinished: directories.flatMap(unfinishedUpload),
     };
   }
 
   /** Invalidates the cached listing after snapshots were removed. */
-  noteRemoval(): void {
-    this.#seen.forget();
+  invalidateListing(): void {
+    this.#cachedListing.forget();
   }
 
   /** Reads only the marker, and checks that this is the expected backup store. */
   async mark(bounds: Bounds): Promise<Listing['mark']> {
-    return (await this.#markIn(await this.store.objects.list(MARK_FILE, bounds), bounds)).mark;
+    return (
+      await this.#verifyMarker(await this.store.objects.list(STORE_MARKER_FILE, bounds), bounds)
+    ).mark;
   }
 
-  async #markIn(
+  async #verifyMarker(
     objects: readonly StoredObject[],
     bounds: Bounds,
   ): Promise<Pick<Listing, 'mark'> & { readonly remembered: UnknownSnapshot | null }> {
-    const object = objects.find(({ key }) => key === MARK_FILE);
-    const reading = object && (await this.#marks.read(object, bounds));
+    const object = objects.find(({ key }) => key === STORE_MARKER_FILE);
+    const reading = object && (await this.#storeMarkers.read(object, bounds));
     const mark = reading === undefined ? null : { id: reading.ok ? reading.value.id : null };
-    const holds = async (id: string) => {
+    const hasSnapshot = async (id: string) => {
       const found = await this.store.objects.list(metaKey(id), bounds);
       return found.some(({ key }) => key === metaKey(id));
     };
-    return { mark, remembered: await this.#recognise(mark, holds) };
+    return { mark, remembered: await this.#verifyIdentity(mark, hasSnapshot) };
   }
 
-  async #readFolder(folder: Shown, bounds: Bounds): Promise<FolderReading> {
+  async #readDirectory(folder: SnapshotDirectory, bounds: Bounds): Promise<DirectoryResult> {
     const { record, meta, files } = folder;
     const data = files.get(DATA_FILE);
-    if (record !== undefined) return this.#readOwn(folder, { data, record, bounds });
+    if (record !== undefined) return this.#readE2dSnapshot(folder, { data, record, bounds });
     return data === undefined || meta === undefined
-      ? skipped(folder, `it has no ${DATA_FILE}`)
-      : this.#readForeign(folder, { data, meta, bounds });
+      ? ignoredSnapshot(folder, `it has no ${DATA_FILE}`)
+      : this.#readForeignSnapshot(folder, { data, meta, bounds });
   }
 
-  async #readOwn(folder: Folder, { data, record, bounds }: OwnFiles): Promise<FolderReading> {
+  async #readE2dSnapshot(
+    folder: Directory,
+    { data, record, bounds }: E2dFiles,
+  ): Promise<DirectoryResult> {
     const reading = await this.#records.read(record, bounds);
-    if (!reading.ok) return this.#unknown(folder, { file: RECORD_FILE, reading, bounds });
+    if (!reading.ok) return this.#unknownSnapshot(folder, { file: RECORD_FILE, reading, bounds });
     const { id } = folder;
     if (reading.value.id !== id) {
-      const problem = `belongs to snapshot "${harmless(shortened(reading.value.id, LONGEST_ID))}"`;
+      const problem = `belongs to snapshot "${sanitize(truncateText(reading.value.id, MAX_ID_LENGTH))}"`;
       const other = { ok: false, isBroken: true, problem } as const;
-      return this.#unknown(folder, { file: RECORD_FILE, reading: other, bounds });
+      return this.#unknownSnapshot(folder, { file: RECORD_FILE, reading: other, bounds });
     }
     const { takenAt } = reading.value;
-    const { proof, problems } = await this.#latestProof(folder, bounds);
+    const { proof, problems } = await this.#latestRestoreTest(folder, bounds);
     // The record is written after the data, so missing data must have existed once.
     const stored = { id, takenAt, storedBytes: data?.sizeBytes ?? 0 };
     return { entry: { ...stored, kind: 'e2d', record: reading.value, proof }, problems };
   }
 
-  async #latestProof(
-    { id, files }: Folder,
+  async #latestRestoreTest(
+    { id, files }: Directory,
     bounds: Bounds,
   ): Promise<{ proof: RestoreTestRecord | null; problems: readonly string[] }> {
     const problems: string[] = [];
-    const proofs = [...files].filter(([name]) => isProofFile(name));
-    const latestFirst = proofs.sort(([a], [b]) => (a < b ? 1 : -1));
+    const restoreTests = [...files].filter(([name]) => isRestoreTestFile(name));
+    const latestFirst = restoreTests.sort(([a], [b]) => (a < b ? 1 : -1));
     for (const [name, object] of latestFirst) {
-      const reading = await this.#proofs.read(object, bounds);
+      const reading = await this.#restoreTests.read(object, bounds);
       if (reading.ok) return { proof: reading.value, problems };
       problems.push(
         `Ignoring a restore test result of snapshot ${id}: ${name} ${reading.problem}.`,
@@ -242,33 +243,42 @@ export class Catalogue {
     return { proof: null, problems };
   }
 
-  async #readForeign(folder: Folder, { data, meta, bounds }: ForeignFiles): Promise<FolderReading> {
+  async #readForeignSnapshot(
+    folder: Directory,
+    { data, meta, bounds }: ForeignFiles,
+  ): Promise<DirectoryResult> {
     const reading = await this.#metas.read(meta, bounds);
-    if (!reading.ok) return this.#unknown(folder, { file: META_FILE, reading, bounds });
+    if (!reading.ok) return this.#unknownSnapshot(folder, { file: META_FILE, reading, bounds });
     const { etcdVersion, takenAtSeconds } = reading.value;
     const timeMs = timeOfName(folder.id) ?? takenAtSeconds * 1000;
-    if (!isTime(timeMs)) return skipped(folder, 'it has no valid timestamp');
+    if (!isValidTime(timeMs)) return ignoredSnapshot(folder, 'it has no valid timestamp');
     const takenAt = utcSeconds(timeMs);
     const stored = { id: folder.id, takenAt, storedBytes: data.sizeBytes };
     return { entry: { ...stored, kind: 'etcd-manager', etcdVersion }, problems: [] };
   }
 
-  async #unknown(
-    { id, files }: Folder,
-    { file, reading, bounds }: { file: string; reading: Unread; bounds: Bounds },
-  ): Promise<FolderReading> {
+  async #unknownSnapshot(
+    { id, files }: Directory,
+    { file, reading, bounds }: { file: string; reading: ReadFailure; bounds: Bounds },
+  ): Promise<DirectoryResult> {
     const begun = files.get(UPLOAD_MARKER_FILE);
-    const told = begun === undefined ? null : await this.#begun.read(begun, bounds);
+    const uploadMarker = begun === undefined ? null : await this.#uploadMarkers.read(begun, bounds);
     const problem = `Ignoring snapshot ${id}: its ${file} ${reading.problem}.`;
-    const lineage = told?.ok === true ? told.value.lineage : null;
+    const lineage = uploadMarker?.ok === true ? uploadMarker.value.lineage : null;
     const { isBroken } = reading;
     const isOwn = file === RECORD_FILE;
     return { entry: null, problems: [problem], unknown: { id, isOwn, lineage, isBroken, problem } };
   }
 
-  #forgetAllBut(objects: readonly StoredObject[]): void {
+  #evictAllExcept(objects: readonly StoredObject[]): void {
     const keys = new Set(objects.map(({ key }) => key));
-    const readers = [this.#records, this.#proofs, this.#metas, this.#begun, this.#marks];
+    const readers = [
+      this.#records,
+      this.#restoreTests,
+      this.#metas,
+      this.#uploadMarkers,
+      this.#storeMarkers,
+    ];
     for (const reader of readers) reader.keepOnly(keys);
   }
 }
@@ -281,18 +291,18 @@ export class Catalogue {
 function isKnownSnapshotMissing(
   remembered: UnknownSnapshot,
   entries: readonly SnapshotEntry[],
-  unread: readonly UnknownSnapshot[],
+  unreadable: readonly UnknownSnapshot[],
 ): boolean {
   const isRemembered = ({ id }: { readonly id: string }) => id === remembered.id;
-  if (unread.some((one) => isRemembered(one) && !one.isBroken)) return false;
+  if (unreadable.some((one) => isRemembered(one) && !one.isBroken)) return false;
   const entry = entries.find(isRemembered);
-  if (entry !== undefined) return isCutShort(entry);
-  const [newest] = histories(entries).get(remembered.lineage ?? '') ?? [];
+  if (entry !== undefined) return isSnapshotTruncated(entry);
+  const [newest] = snapshotsByLineage(entries).get(remembered.lineage ?? '') ?? [];
   return newest === undefined || mayBeNewer(remembered, newest);
 }
 
-function skipped({ id }: Folder, why: string): FolderReading {
-  return { entry: null, problems: [`Ignoring snapshot ${id}: ${why}.`] };
+function ignoredSnapshot({ id }: Directory, reason: string): DirectoryResult {
+  return { entry: null, problems: [`Ignoring snapshot ${id}: ${reason}.`] };
 }
 
 /**
@@ -300,16 +310,16 @@ function skipped({ id }: Folder, why: string): FolderReading {
  * could contain terminal control sequences.
  */
 function isUnsafeName(id: string): boolean {
-  return id.length > LONGEST_ID || harmless(id) !== id;
+  return id.length > MAX_ID_LENGTH || sanitize(id) !== id;
 }
 
-function unsafeNameMessage({ id }: Folder): string {
-  const shown = JSON.stringify(harmless(shortened(id, LONGEST_ID)));
+function unsafeNameMessage({ id }: Directory): string {
+  const shown = JSON.stringify(sanitize(truncateText(id, MAX_ID_LENGTH)));
   return `Ignoring a directory whose name is not a valid snapshot ID: ${shown}.`;
 }
 
 /** A valid time is after 0, which means unset, and before the year 10,000. */
-function isTime(timeMs: number): boolean {
+function isValidTime(timeMs: number): boolean {
   return timeMs > 0 && timeMs < Date.UTC(10_000, 0);
 }
 
@@ -317,34 +327,34 @@ function isTime(timeMs: number): boolean {
 function inaccessibleSnapshot({ key, problem }: StoredObject): UnknownSnapshot[] {
   const id = key.slice(0, -1);
   if (problem === undefined || timeOfName(id) === null || isUnsafeName(id)) return [];
-  const sentence =
+  const message =
     `Ignoring snapshot ${id}: its directory is not accessible (${problem}). Make the user that ` +
     'runs e2d its owner.';
   const isOwn = parseSnapshotId(id) !== null;
-  return [{ id, isOwn, lineage: null, isBroken: false, problem: sentence }];
+  return [{ id, isOwn, lineage: null, isBroken: false, problem: message }];
 }
 
 /**
  * Returns the top-level directories. Deeper paths belong to other tools, such as etcd-manager's
  * `control/`.
  */
-function foldersOf(objects: readonly StoredObject[]): Folder[] {
-  const folders = new Map<string, Map<string, StoredObject>>();
+function directoriesOf(objects: readonly StoredObject[]): Directory[] {
+  const directories = new Map<string, Map<string, StoredObject>>();
   for (const object of objects) {
     const [id = '', name = '', ...deeper] = object.key.split('/');
     if (deeper.length > 0 || name === '' || ['', '.', '..'].includes(id)) continue;
-    const files = folders.get(id) ?? new Map<string, StoredObject>();
-    folders.set(id, files.set(name, object));
+    const files = directories.get(id) ?? new Map<string, StoredObject>();
+    directories.set(id, files.set(name, object));
   }
-  return [...folders].map(([id, files]) => ({ id, files }));
+  return [...directories].map(([id, files]) => ({ id, files }));
 }
 
-function shown({ id, files }: Folder): Shown[] {
+function shown({ id, files }: Directory): SnapshotDirectory[] {
   const [record, meta] = [files.get(RECORD_FILE), files.get(META_FILE)];
   return record === undefined && meta === undefined ? [] : [{ id, files, record, meta }];
 }
 
-function unfinishedUpload(folder: Folder): UnfinishedUpload[] {
+function unfinishedUpload(folder: Directory): UnfinishedUpload[] {
   const begun = folder.files.get(UPLOAD_MARKER_FILE);
   return begun === undefined || shown(folder).length > 0 ? [] : [{ id: folder.id, begun }];
 }

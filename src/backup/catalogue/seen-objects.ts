@@ -8,7 +8,7 @@ const latestCount = 64;
 /** The interval between full listings. */
 const fullListingIntervalMs = 3_600_000;
 
-interface Seen {
+interface ListingCache {
   readonly atMs: number;
   /** The cached objects, up to the key `upTo`. */
   readonly older: readonly StoredObject[];
@@ -21,7 +21,7 @@ interface Seen {
 export class CachedObjectListing {
   readonly #objects: ObjectStore;
   readonly #clock: Pick<Clock, 'nowMs'>;
-  #seen: Seen | null = null;
+  #cache: ListingCache | null = null;
 
   constructor(objects: ObjectStore, clock: Pick<Clock, 'nowMs'> = systemClock) {
     this.#objects = objects;
@@ -31,7 +31,7 @@ export class CachedObjectListing {
   async listAll({ signal }: Bounds): Promise<readonly StoredObject[]> {
     const atMs = this.#clock.nowMs();
     const found = await this.#objects.list('', { signal, except: `${changeLogDirectory}/` });
-    this.#seen = seenIn(found, atMs);
+    this.#cache = buildCache(found, atMs);
     return found;
   }
 
@@ -41,26 +41,26 @@ export class CachedObjectListing {
    * names start with their time.
    */
   async listLatest({ signal }: Bounds): Promise<readonly StoredObject[]> {
-    const seen = this.#seen;
-    if (seen === null || this.#clock.nowMs() - seen.atMs >= fullListingIntervalMs) {
+    const cache = this.#cache;
+    if (cache === null || this.#clock.nowMs() - cache.atMs >= fullListingIntervalMs) {
       return this.listAll({ signal });
     }
-    const bounds = { signal, except: `${changeLogDirectory}/`, after: seen.upTo };
+    const bounds = { signal, except: `${changeLogDirectory}/`, after: cache.upTo };
     const found = await this.#objects.list('', bounds);
-    const isSameStore = found.some(({ key }) => key.startsWith(seen.latest));
-    return isSameStore ? [...seen.older, ...found] : this.listAll({ signal });
+    const isSameStore = found.some(({ key }) => key.startsWith(cache.latest));
+    return isSameStore ? [...cache.older, ...found] : this.listAll({ signal });
   }
 
   /** Forces a full listing next time. Call it after removing objects. */
   forget(): void {
-    this.#seen = null;
+    this.#cache = null;
   }
 }
 
 /** Returns null if there are too few snapshots to need a cache. */
-function seenIn(found: readonly StoredObject[], atMs: number): Seen | null {
-  const folders = new Set(found.map(({ key }) => key.slice(0, key.indexOf('/') + 1)));
-  const snapshots = [...folders].filter((folder) => timeOfName(folder) !== null).sort();
+function buildCache(found: readonly StoredObject[], atMs: number): ListingCache | null {
+  const directories = new Set(found.map(({ key }) => key.slice(0, key.indexOf('/') + 1)));
+  const snapshots = [...directories].filter((directory) => timeOfName(directory) !== null).sort();
   const [upTo, latest] = [snapshots.at(-latestCount), snapshots.at(-1)];
   if (upTo === undefined || latest === undefined) return null;
   return { atMs, upTo, latest, older: found.filter(({ key }) => key <= upTo) };

@@ -58,7 +58,7 @@ export const snapshotRecordSchema = z.object({
   trigger: z.enum(['interval', 'request', 'before-change', 'after-restore']),
 }) satisfies z.ZodType<SnapshotRecord>;
 
-const storedProofSchema = z.object({
+const storedRestoreTestSchema = z.object({
   version: z.literal(1),
   provenAt: z.iso.datetime(),
   outcome: z.enum(['proven', 'failed']),
@@ -71,20 +71,20 @@ const storedProofSchema = z.object({
   isInconclusive: z.literal(true).exactOptional(),
 });
 
-export const proofSchema = storedProofSchema.transform(
-  ({ isInconclusive, ...proof }): RestoreTestRecord =>
-    isInconclusive ? { ...proof, outcome: 'inconclusive' } : proof,
+export const restoreTestSchema = storedRestoreTestSchema.transform(
+  ({ isInconclusive, ...result }): RestoreTestRecord =>
+    isInconclusive ? { ...result, outcome: 'inconclusive' } : result,
 );
 
 /**
  * Converts a restore test result to its stored form. Older versions know only two outcomes, and
  * reject any other.
  */
-export function storedProof({
+export function toStoredRestoreTest({
   outcome,
-  ...proof
-}: RestoreTestRecord): z.infer<typeof storedProofSchema> {
+  ...result
+}: RestoreTestRecord): z.infer<typeof storedRestoreTestSchema> {
   return outcome === 'inconclusive'
-    ? { ...proof, outcome: 'proven', isInconclusive: true }
-    : { ...proof, outcome };
+    ? { ...result, outcome: 'proven', isInconclusive: true }
+    : { ...result, outcome };
 }

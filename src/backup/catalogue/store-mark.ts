@@ -8,11 +8,11 @@ import { isAlreadyExistsError } from '../store/store-error.ts';
  * The marker file at the root of every backup store that e2d has written to. A location without the
  * expected marker is not that backup store. Usually it is the mount point of an unmounted disk.
  */
-export const MARK_FILE = 'e2d.store.json';
+export const STORE_MARKER_FILE = 'e2d.store.json';
 
-export const markSchema = z.object({ version: z.literal(1), id: z.string().min(1) });
+export const storeMarkerSchema = z.object({ version: z.literal(1), id: z.string().min(1) });
 
-export type StoreMark = Readonly<z.infer<typeof markSchema>>;
+export type StoreMarker = Readonly<z.infer<typeof storeMarkerSchema>>;
 
 /**
  * Writes the marker to a backup store that has none. Pass `id` to recreate a previous marker.
@@ -23,12 +23,12 @@ export async function markStore(
   bounds: Bounds,
   id: string = randomUUID(),
 ): Promise<string | null> {
-  const mark: StoreMark = { version: 1, id };
+  const marker: StoreMarker = { version: 1, id };
   try {
-    await objects.create(MARK_FILE, jsonBody(mark), bounds);
-    return mark.id;
-  } catch (problem) {
-    if (isAlreadyExistsError(problem)) return null;
-    throw problem;
+    await objects.create(STORE_MARKER_FILE, jsonBody(marker), bounds);
+    return marker.id;
+  } catch (error) {
+    if (isAlreadyExistsError(error)) return null;
+    throw error;
   }
 }

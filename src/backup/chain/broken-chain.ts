@@ -8,7 +8,7 @@ interface Details {
 }
 
 /** The stored changes cannot be read or replayed past some revision. */
-export class BrokenChain extends E2dError {
+export class BrokenChangeLogError extends E2dError {
   readonly lastGoodRevision: number;
 
   constructor(message: string, { lastGoodRevision, ...options }: Details) {
@@ -27,7 +27,7 @@ interface Damage {
 }
 
 /** A segment is listed, but its content is truncated, corrupt, or from another history. */
-export class DamagedSegment extends BrokenChain {
+export class DamagedSegmentError extends BrokenChangeLogError {
   readonly damage: Damage;
 
   constructor(damage: Damage, options: Partial<Pick<Details, 'remedy' | 'cause'>> = {}) {

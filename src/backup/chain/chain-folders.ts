@@ -1,53 +1,53 @@
 import { parseSegmentName } from '../../../machines/backup/chain.ts';
-import { takenOver } from '../../../machines/backup/lineages.ts';
-import { fewestLogs, windowSizes } from '../../../machines/backup/planner/view.ts';
+import { takeoverPoints } from '../../../machines/backup/lineages.ts';
+import { minLogs, windowSizes } from '../../../machines/backup/planner/view.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { inParallel } from '../catalogue/in-parallel.ts';
 import type { Bounds, ListBounds, ObjectStore, StoredObject } from '../store/object-store.ts';
-import { lineageFolder } from './stored-chain.ts';
+import { lineageDirectory } from './stored-chain.ts';
 
 const removalConcurrency = 8;
 
-type Folders = ReadonlyMap<string, readonly StoredObject[]>;
+type SegmentsBySnapshot = ReadonlyMap<string, readonly StoredObject[]>;
 
 /** Lists the change log segments of a lineage, grouped by the ID of their base snapshot. */
-export async function listChainFolders(
+export async function listChangeLogs(
   objects: ObjectStore,
   lineage: string,
   bounds: ListBounds,
-): Promise<Folders> {
-  const folder = lineageFolder(lineage);
-  const folders = new Map<string, StoredObject[]>();
-  for (const object of await objects.list(folder, bounds)) {
-    const [id = ''] = object.key.slice(folder.length).split('/');
-    const segments = folders.get(id) ?? [];
+): Promise<SegmentsBySnapshot> {
+  const directory = lineageDirectory(lineage);
+  const bySnapshot = new Map<string, StoredObject[]>();
+  for (const object of await objects.list(directory, bounds)) {
+    const [id = ''] = object.key.slice(directory.length).split('/');
+    const segments = bySnapshot.get(id) ?? [];
     segments.push(object);
-    folders.set(id, segments);
+    bySnapshot.set(id, segments);
   }
-  return folders;
+  return bySnapshot;
 }
 
 /**
  * Lists the change logs of the latest snapshots that have one. The snapshots must be of one
  * lineage, newest first. A change log can continue for a day, even if newer snapshots are taken.
  */
-export async function listLatestChains(
+export async function listLatestChangeLogs(
   objects: ObjectStore,
   newestFirst: readonly Pick<SnapshotRecord, 'id' | 'lineage'>[],
   { signal }: Bounds,
-): Promise<Folders> {
+): Promise<SegmentsBySnapshot> {
   const [newest] = newestFirst;
   if (newest === undefined) return new Map();
   const { lineage } = newest;
-  let latest: Folders = new Map();
+  let latest: SegmentsBySnapshot = new Map();
   for (const count of windowSizes(newestFirst.length)) {
     const ids = newestFirst.slice(0, count).map(({ id }) => id);
     const [oldest = ''] = [...ids].sort();
-    const after = `${lineageFolder(lineage)}${oldest}`;
-    const found = await listChainFolders(objects, lineage, { signal, after });
+    const after = `${lineageDirectory(lineage)}${oldest}`;
+    const found = await listChangeLogs(objects, lineage, { signal, after });
     latest = new Map([...found].filter(([id]) => ids.includes(id)));
-    if (latest.size >= fewestLogs) break;
+    if (latest.size >= minLogs) break;
   }
   return latest;
 }
@@ -72,11 +72,11 @@ export async function withLaterChanges(
   { signal }: Bounds,
 ): Promise<readonly SnapshotEntry[]> {
   const later = new Map<SnapshotEntry, SnapshotEntry>();
-  for (const [origin, revision] of takenOver(entries)) {
-    const folder = lineageFolder(origin.record.lineage);
+  for (const [origin, revision] of takeoverPoints(entries)) {
+    const directory = lineageDirectory(origin.record.lineage);
     const next = String(revision + 1).padStart(12, '0');
-    const after = `${folder}${origin.id}/${next}`;
-    const changesUpTo = lastRevisionIn(await objects.list(folder, { signal, after }));
+    const after = `${directory}${origin.id}/${next}`;
+    const changesUpTo = lastRevisionIn(await objects.list(directory, { signal, after }));
     if (changesUpTo > revision) later.set(origin, { ...origin, changesUpTo });
   }
   return entries.map((entry) => later.get(entry) ?? entry);
@@ -86,7 +86,7 @@ export async function withLaterChanges(
  * Removes a change log, newest segments first. An interruption then leaves a shorter log, never one
  * with a gap.
  */
-export async function removeChain(
+export async function removeChangeLog(
   objects: ObjectStore,
   segments: readonly StoredObject[],
   { signal }: Bounds,
@@ -96,8 +96,9 @@ export async function removeChain(
     .sort()
     .reverse();
   for (let at = 0; at < newestFirst.length; at += removalConcurrency) {
-    const some = newestFirst.slice(at, at + removalConcurrency);
-    const remove = (key: string, either: AbortSignal) => objects.remove(key, { signal: either });
-    await inParallel(some, remove, { atMost: removalConcurrency, signal });
+    const batch = newestFirst.slice(at, at + removalConcurrency);
+    const remove = (key: string, workerSignal: AbortSignal) =>
+      objects.remove(key, { signal: workerSignal });
+    await inParallel(batch, remove, { atMost: removalConcurrency, signal });
   }
 }

@@ -19,7 +19,7 @@ const hash = z.string().regex(/^[0-9a-f]{64}$/);
 const revision = z.int().positive();
 const bytes = z.string().transform((text) => Buffer.from(text, 'base64'));
 
-export const headSchema = z.object({
+export const headerSchema = z.object({
   version: z.literal(segmentVersion),
   lineage: z.string().min(1),
   /** The ID of the change log's base snapshot. */
@@ -29,11 +29,11 @@ export const headSchema = z.object({
   before: hash,
 });
 
-export type SegmentHead = Readonly<z.infer<typeof headSchema>>;
+export type SegmentHeader = Readonly<z.infer<typeof headerSchema>>;
 
-const footSchema = z.object({ last: revision, after: hash, events: z.int().positive() });
+const footerSchema = z.object({ last: revision, after: hash, events: z.int().positive() });
 
-export type SegmentFoot = Readonly<z.infer<typeof footSchema>>;
+export type SegmentFooter = Readonly<z.infer<typeof footerSchema>>;
 
 const leaseSchema = z.object({ lease: z.string(), grantedSeconds: z.int().nullable() });
 const revisionSchema = z.object({
@@ -62,13 +62,13 @@ export type SegmentLine =
   | { readonly kind: 'hash'; readonly liveHash: LiveHash }
   | ({ readonly kind: 'revision' } & Pick<StoredRevision, 'revision' | 'seen'>)
   | { readonly kind: 'event'; readonly event: StoredEvent }
-  | { readonly kind: 'foot'; readonly foot: SegmentFoot };
+  | { readonly kind: 'foot'; readonly foot: SegmentFooter };
 
 /** Keyed by the first field of a line. */
 const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
   put: putSchema.transform(({ put: key, value, create: createRevision, version, lease }) => {
-    const attached = lease === undefined ? {} : { leaseId: lease };
-    const event = { kind: 'put', key, value, createRevision, version, ...attached } as const;
+    const leaseField = lease === undefined ? {} : { leaseId: lease };
+    const event = { kind: 'put', key, value, createRevision, version, ...leaseField } as const;
     return { kind: 'event', event } as const;
   }),
   delete: deleteSchema.transform(({ delete: key }) => {
@@ -83,7 +83,7 @@ const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
   hashOf: liveHashSchema.transform(({ hashOf, ...rest }) => {
     return { kind: 'hash', liveHash: { revision: hashOf, ...rest } } as const;
   }),
-  last: footSchema.transform((foot) => ({ kind: 'foot', foot }) as const),
+  last: footerSchema.transform((foot) => ({ kind: 'foot', foot }) as const),
 };
 
 /** Parses a line after the header. Returns null if it is not in e2d's format. */
@@ -96,8 +96,8 @@ export function parseLine(line: Uint8Array): SegmentLine | null {
 }
 
 /** Parses the first line. Returns null if it is not a header. */
-export function parseHead(line: Uint8Array): SegmentHead | null {
-  const parsed = headSchema.safeParse(jsonOf(line));
+export function parseHeader(line: Uint8Array): SegmentHeader | null {
+  const parsed = headerSchema.safeParse(jsonOf(line));
   return parsed.success ? parsed.data : null;
 }
 
@@ -111,8 +111,8 @@ export function eventLine(event: StoredEvent): string {
   if (event.kind === 'delete') return `{"delete":"${key}"}`;
   const { value, createRevision, version, leaseId } = event;
   const lease = leaseId === undefined ? '' : `,"lease":"${leaseId}"`;
-  const past = `"create":${createRevision},"version":${version}`;
-  return `{"put":"${key}","value":"${base64(value)}",${past}${lease}}`;
+  const versionFields = `"create":${createRevision},"version":${version}`;
+  return `{"put":"${key}","value":"${base64(value)}",${versionFields}${lease}}`;
 }
 
 export function revisionLine({ revision, seen }: Pick<StoredRevision, 'revision' | 'seen'>) {
@@ -128,7 +128,7 @@ export function hashLine({ revision: hashOf, ...rest }: LiveHash): string {
   return jsonLine({ hashOf, ...rest });
 }
 
-export function jsonLine(value: SegmentHead | SegmentFoot | object): string {
+export function jsonLine(value: SegmentHeader | SegmentFooter | object): string {
   return `${JSON.stringify(value)}\n`;
 }
 

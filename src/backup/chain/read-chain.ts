@@ -3,16 +3,16 @@ import { textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
-import { BrokenChain, DamagedSegment } from './broken-chain.ts';
-import { readHead, readSegment } from './read-segment.ts';
+import { BrokenChangeLogError, DamagedSegmentError } from './broken-chain.ts';
+import { readSegment, readSegmentHeader } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
-import type { StoredChain } from './stored-chain.ts';
+import type { StoredChangeLog } from './stored-chain.ts';
 
 /** Up to `prefetchCount` segments are prefetched. Larger segments than this are read on demand. */
 const maxPrefetchBytes = 8 * 1024 * 1024;
 const prefetchCount = 8;
 
-export interface ChainReading extends Bounds {
+export interface ReadChangeLogOptions extends Bounds {
   /** The last revision to read. Defaults to the last restorable one. */
   readonly to?: number;
   /** The segment to start at, if earlier ones are not needed. Defaults to the first. */
@@ -27,34 +27,34 @@ export interface ChainReading extends Bounds {
  * changes. Throws `E2D_CHAIN_BROKEN`, with the newest restorable revision, if a segment is unusable
  * or conflicts with another stored history. Backup store errors are passed through.
  */
-export async function* readChain(
+export async function* readChangeLog(
   objects: ObjectStore,
-  chain: StoredChain,
-  { signal, from, to = chain.end.revision, ...reading }: ChainReading,
+  chain: StoredChangeLog,
+  { signal, from, to = chain.end.revision, ...options }: ReadChangeLogOptions,
 ): AsyncGenerator<StoredRevision> {
   const { start, key } = chain;
   const keys = key === null ? [] : [key];
   const marks = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
   let safe = from === undefined ? start.revision : from.first - 1;
-  let { hash = from === undefined ? RunningHash.from(start, key) : null } = reading;
-  const broken = (what: string, cause?: unknown) =>
-    new DamagedSegment({ safe, last: chain.last, what }, { cause });
+  let { hash = from === undefined ? RunningHash.from(start, key) : null } = options;
+  const damagedError = (what: string, cause?: unknown) =>
+    new DamagedSegmentError({ safe, last: chain.last, what }, { cause });
   const wanted = chain.segments.filter(({ first }) => first > safe && first <= to);
-  for await (const { segment, stored } of fetched(objects, wanted, { signal })) {
+  for await (const { segment, stored } of prefetchSegments(objects, wanted, { signal })) {
     // S1: if another node stored the same revisions, the two copies must match.
     try {
       hash ??= new RunningHash(await pointBefore(segment, { objects, keys, signal }));
       for await (const revision of readSegment(stored, { start, hash, keys })) {
         const { point } = hash;
         if ((marks.get(point.revision) ?? point.mark) !== point.mark) {
-          throw broken(`revision ${point.revision} is stored twice with different content`);
+          throw damagedError(`revision ${point.revision} is stored twice with different content`);
         }
         if (revision.revision <= to) yield revision;
       }
-    } catch (problem) {
+    } catch (error) {
       signal.throwIfAborted();
-      if (problem instanceof BrokenChain || isEnvironmentError(problem)) throw problem;
-      throw broken(`${segment.key} cannot be used (${textOf(problem)})`, problem);
+      if (error instanceof BrokenChangeLogError || isEnvironmentError(error)) throw error;
+      throw damagedError(`${segment.key} cannot be used (${textOf(error)})`, error);
     }
     safe = segment.last;
   }
@@ -72,43 +72,43 @@ export async function pointBefore(
     signal,
   }: Bounds & { readonly objects: ObjectStore; readonly keys: readonly SnapshotKey[] },
 ): Promise<{ readonly revision: number; readonly digest: string }> {
-  const { before } = await readHead(await objects.read(key, { signal }), keys);
+  const { before } = await readSegmentHeader(await objects.read(key, { signal }), keys);
   return { revision: first - 1, digest: before };
 }
 
-interface Fetched {
+interface FetchedSegment {
   readonly segment: Segment;
   readonly stored: AsyncIterable<Uint8Array>;
 }
 
-async function* fetched(
+async function* prefetchSegments(
   objects: ObjectStore,
   segments: readonly Segment[],
   bounds: Bounds,
-): AsyncGenerator<Fetched> {
-  const ahead = new Map<Segment, Promise<readonly Uint8Array[]>>();
+): AsyncGenerator<FetchedSegment> {
+  const prefetched = new Map<Segment, Promise<readonly Uint8Array[]>>();
   for (const [index, segment] of segments.entries()) {
     for (const next of segments.slice(index, index + prefetchCount)) {
-      if (next.storedBytes > maxPrefetchBytes || ahead.has(next)) continue;
-      const bytes = gathered(objects, next, bounds);
+      if (next.storedBytes > maxPrefetchBytes || prefetched.has(next)) continue;
+      const bytes = readAllChunks(objects, next, bounds);
       // Avoids an unhandled rejection. The promise is awaited later, in order.
       bytes.catch(() => undefined);
-      ahead.set(next, bytes);
+      prefetched.set(next, bytes);
     }
-    const bytes = ahead.get(segment);
-    ahead.delete(segment);
+    const bytes = prefetched.get(segment);
+    prefetched.delete(segment);
     const stored =
-      bytes === undefined ? await objects.read(segment.key, bounds) : each(await bytes);
+      bytes === undefined ? await objects.read(segment.key, bounds) : toAsyncIterable(await bytes);
     yield { segment, stored };
   }
 }
 
-async function gathered(objects: ObjectStore, { key }: Segment, bounds: Bounds) {
+async function readAllChunks(objects: ObjectStore, { key }: Segment, bounds: Bounds) {
   const chunks: Uint8Array[] = [];
   for await (const chunk of await objects.read(key, bounds)) chunks.push(chunk);
   return chunks;
 }
 
-async function* each(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+async function* toAsyncIterable(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
   yield* chunks;
 }

@@ -6,18 +6,18 @@ import type {
 } from '../../../machines/backup/chain.ts';
 import { LineTooLong, splitLines } from '../../files/split-lines.ts';
 import { ChunkReader } from '../formats/chunk-reader.ts';
-import { corrupt } from '../formats/format-errors.ts';
+import { corruptError } from '../formats/format-errors.ts';
 import { gunzip, gzipMagic } from '../formats/gunzip.ts';
 import { beginsWith, Layers } from '../formats/layers.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
-import { parseHead, parseLine, type SegmentFoot, type SegmentHead } from './event-lines.ts';
-import type { ChainStart, RunningHash } from './running-hash.ts';
+import { parseHeader, parseLine, type SegmentFooter, type SegmentHeader } from './event-lines.ts';
+import type { ChangeLogBase, RunningHash } from './running-hash.ts';
 
 /** A line holds one event, whose request etcd limits to 1.5 MB by default. */
 const maxLineBytes = 256 * 1024 * 1024;
 
 export interface SegmentOptions {
-  readonly start: ChainStart;
+  readonly start: ChangeLogBase;
   /** The hash of all events before the segment. It is updated while reading. */
   readonly hash: RunningHash;
   /** The candidate decryption keys. */
@@ -34,43 +34,43 @@ export async function* readSegment(
   stored: AsyncIterable<Uint8Array>,
   { start, hash, keys }: SegmentOptions,
 ): AsyncGenerator<StoredRevision> {
-  let gathering: PendingRevision | null = null;
+  let pending: PendingRevision | null = null;
   let leases: StoredLease[] = [];
   let liveHash: LiveHash | undefined;
-  let head: SegmentHead | null = null;
-  let foot: SegmentFoot | null = null;
+  let header: SegmentHeader | null = null;
+  let footer: SegmentFooter | null = null;
   for await (const bytes of linesOf(stored, keys)) {
-    if (head === null) {
-      head = checkHead(parseHead(bytes), start, hash);
+    if (header === null) {
+      header = checkHeader(parseHeader(bytes), start, hash);
       continue;
     }
     const line = parseLine(bytes);
-    if (line === null || foot !== null) throw corrupt('it contains an invalid line');
+    if (line === null || footer !== null) throw corruptError('it contains an invalid line');
     if (line.kind === 'event') {
-      if (gathering === null) throw corrupt('it contains an event without a revision');
+      if (pending === null) throw corruptError('it contains an event without a revision');
       // etcd sends a large revision in fragments, and a lease may first appear in a later one.
-      for (const lease of leases.splice(0)) gathering.leases.push(lease);
-      gathering.events.push(line.event);
-      hash.add(gathering.revision, bytes);
+      for (const lease of leases.splice(0)) pending.leases.push(lease);
+      pending.events.push(line.event);
+      hash.add(pending.revision, bytes);
     } else if (line.kind === 'lease') leases.push(line.lease);
     else if (line.kind === 'hash') liveHash = line.liveHash;
     else {
       hash.seal();
-      if (gathering !== null) yield gathering;
-      if (line.kind === 'foot') foot = line.foot;
+      if (pending !== null) yield pending;
+      if (line.kind === 'foot') footer = line.foot;
       else {
         if (line.revision !== hash.revision + 1) {
-          throw corrupt(`revision ${line.revision} follows ${hash.revision}`);
+          throw corruptError(`revision ${line.revision} follows ${hash.revision}`);
         }
         const { revision, seen } = line;
-        gathering = { revision, seen, leases, ...(liveHash && { liveHash }), events: [] };
+        pending = { revision, seen, leases, ...(liveHash && { liveHash }), events: [] };
         [leases, liveHash] = [[], undefined];
       }
     }
   }
-  if (foot === null) throw corrupt('it is truncated');
-  if (foot.last !== hash.revision || foot.after !== hash.digest) {
-    throw corrupt('its events do not match their hash');
+  if (footer === null) throw corruptError('it is truncated');
+  if (footer.last !== hash.revision || footer.after !== hash.digest) {
+    throw corruptError('its events do not match their hash');
   }
 }
 
@@ -78,16 +78,16 @@ export async function* readSegment(
  * Reads a segment's header and closes the stream. The header is not authenticated, and MUST NOT be
  * trusted. Throws the same errors as `readSegment`.
  */
-export async function readHead(
+export async function readSegmentHeader(
   stored: AsyncIterable<Uint8Array>,
   keys: readonly SnapshotKey[],
-): Promise<SegmentHead> {
+): Promise<SegmentHeader> {
   for await (const line of linesOf(stored, keys)) {
-    const head = parseHead(line);
-    if (head !== null) return head;
+    const header = parseHeader(line);
+    if (header !== null) return header;
     break;
   }
-  throw noHead();
+  throw missingHeaderError();
 }
 
 interface PendingRevision extends StoredRevision {
@@ -95,19 +95,23 @@ interface PendingRevision extends StoredRevision {
   readonly events: StoredEvent[];
 }
 
-function checkHead(head: SegmentHead | null, start: ChainStart, hash: RunningHash): SegmentHead {
-  if (head === null) throw noHead();
-  if (head.lineage !== start.lineage || head.snapshot !== start.snapshotId) {
-    throw corrupt(`it belongs to snapshot ${head.snapshot} of lineage ${head.lineage}`);
+function checkHeader(
+  header: SegmentHeader | null,
+  start: ChangeLogBase,
+  hash: RunningHash,
+): SegmentHeader {
+  if (header === null) throw missingHeaderError();
+  if (header.lineage !== start.lineage || header.snapshot !== start.snapshotId) {
+    throw corruptError(`it belongs to snapshot ${header.snapshot} of lineage ${header.lineage}`);
   }
-  if (head.first === hash.revision + 1 && head.before === hash.digest) return head;
-  throw corrupt(
-    `it starts at revision ${head.first} and does not continue from revision ${hash.revision}`,
+  if (header.first === hash.revision + 1 && header.before === hash.digest) return header;
+  throw corruptError(
+    `it starts at revision ${header.first} and does not continue from revision ${hash.revision}`,
   );
 }
 
-function noHead(): Error {
-  return corrupt('it has no change log header');
+function missingHeaderError(): Error {
+  return corruptError('it has no change log header');
 }
 
 /** Unwraps all layers: plain gzip, or gzip around encryption around gzip. */
@@ -121,13 +125,13 @@ async function* linesOf(
     const text = (await beginsWith(opened, gzipMagic)) ? gunzip(opened.rest()) : opened.rest();
     for await (const lines of splitLines(text, maxLineBytes)) {
       for (const { bytes, isTerminated } of lines) {
-        if (!isTerminated) throw corrupt('its last line is truncated');
+        if (!isTerminated) throw corruptError('its last line is truncated');
         yield bytes;
       }
     }
-  } catch (problem) {
-    if (problem instanceof LineTooLong) throw corrupt(`line ${problem.line} ${problem.message}`);
-    throw problem;
+  } catch (error) {
+    if (error instanceof LineTooLong) throw corruptError(`line ${error.line} ${error.message}`);
+    throw error;
   } finally {
     await opened.close();
   }

@@ -5,7 +5,7 @@ import type { SnapshotKey } from '../formats/snapshot-key.ts';
 const markDigits = 16;
 
 /** The base snapshot of a change log. */
-export interface ChainStart {
+export interface ChangeLogBase {
   readonly lineage: string;
   readonly snapshotId: string;
   /** The revision in the snapshot's record. The first segment starts at the next revision. */
@@ -22,14 +22,17 @@ export class RunningHash {
   #revision: number;
   #digest: Buffer;
   /** Accumulates the events of the revision after `#revision`. Null until its first event. */
-  #open: { readonly revision: number; readonly hash: Hash } | null = null;
+  #pending: { readonly revision: number; readonly hash: Hash } | null = null;
 
   constructor(at: { readonly revision: number; readonly digest: string }) {
     this.#revision = at.revision;
     this.#digest = Buffer.from(at.digest, 'hex');
   }
 
-  static from({ lineage, snapshotId, revision }: ChainStart, key: SnapshotKey | null): RunningHash {
+  static from(
+    { lineage, snapshotId, revision }: ChangeLogBase,
+    key: SnapshotKey | null,
+  ): RunningHash {
     const hash = key === null ? createHash('sha256') : createHmac('sha256', key.bytes);
     const digest = hash.update(JSON.stringify([lineage, snapshotId])).digest('hex');
     return new RunningHash({ revision, digest });
@@ -49,21 +52,21 @@ export class RunningHash {
 
   /** Adds an event line, which belongs to the current revision or the next one. */
   add(revision: number, line: string | Uint8Array): void {
-    if (this.#open?.revision !== revision) this.seal();
-    this.#open ??= { revision, hash: this.#begin(revision) };
-    if (typeof line === 'string') this.#open.hash.update(line, 'latin1');
-    else this.#open.hash.update(line);
+    if (this.#pending?.revision !== revision) this.seal();
+    this.#pending ??= { revision, hash: this.#startRevision(revision) };
+    if (typeof line === 'string') this.#pending.hash.update(line, 'latin1');
+    else this.#pending.hash.update(line);
   }
 
   /** Completes the current revision. Its events are not part of the digest until then. */
   seal(): void {
-    if (this.#open === null) return;
-    this.#revision = this.#open.revision;
-    this.#digest = this.#open.hash.digest();
-    this.#open = null;
+    if (this.#pending === null) return;
+    this.#revision = this.#pending.revision;
+    this.#digest = this.#pending.hash.digest();
+    this.#pending = null;
   }
 
-  #begin(revision: number): Hash {
+  #startRevision(revision: number): Hash {
     return createHash('sha256').update(this.#digest).update(String(revision));
   }
 }

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { SegmentName, StoredRevision } from '../../../machines/backup/chain.ts';
 import { gzip } from '../formats/gzip.ts';
-import { PassingBytes } from '../formats/passing-bytes.ts';
+import { ByteCounter } from '../formats/passing-bytes.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import {
   eventLine,
@@ -11,12 +11,12 @@ import {
   jsonLine,
   leaseLine,
   revisionLine,
-  type SegmentHead,
+  type SegmentHeader,
   segmentVersion,
 } from './event-lines.ts';
-import type { ChainStart, RunningHash } from './running-hash.ts';
+import type { ChangeLogBase, RunningHash } from './running-hash.ts';
 
-const textBytes = 64 * 1024;
+const flushThresholdBytes = 64 * 1024;
 
 /** A segment that has been fully written to a file. */
 export interface ClosedSegment {
@@ -31,10 +31,10 @@ export class SegmentWriter {
   readonly #path: string;
   readonly #file: PrivateFile;
   readonly #hash: RunningHash;
-  readonly #head: SegmentHead;
-  readonly #feed = new PassThrough({ highWaterMark: 16 * textBytes });
-  readonly #passed = new PassingBytes({ hashed: false });
-  readonly #written: Promise<void>;
+  readonly #header: SegmentHeader;
+  readonly #input = new PassThrough({ highWaterMark: 16 * flushThresholdBytes });
+  readonly #counter = new ByteCounter({ hashed: false });
+  readonly #pipelineDone: Promise<void>;
   #text = '';
   #revision: number;
   #seenMs = 0;
@@ -43,7 +43,7 @@ export class SegmentWriter {
 
   private constructor(
     { path, file }: { readonly path: string; readonly file: PrivateFile },
-    { lineage, snapshotId }: ChainStart,
+    { lineage, snapshotId }: ChangeLogBase,
     hash: RunningHash,
   ) {
     this.#path = path;
@@ -51,17 +51,21 @@ export class SegmentWriter {
     this.#hash = hash;
     this.#revision = hash.revision;
     const [first, before] = [hash.revision + 1, hash.digest];
-    this.#head = { version: segmentVersion, lineage, snapshot: snapshotId, first, before };
-    this.#text = jsonLine(this.#head);
-    this.#written = pipeline(this.#feed, gzip, async (chunks: AsyncIterable<Uint8Array>) => {
-      for await (const chunk of this.#passed.of(chunks)) await file.write(chunk);
+    this.#header = { version: segmentVersion, lineage, snapshot: snapshotId, first, before };
+    this.#text = jsonLine(this.#header);
+    this.#pipelineDone = pipeline(this.#input, gzip, async (chunks: AsyncIterable<Uint8Array>) => {
+      for await (const chunk of this.#counter.of(chunks)) await file.write(chunk);
     });
     // Avoids an unhandled rejection. A later write awaits the promise.
-    this.#written.catch(() => undefined);
+    this.#pipelineDone.catch(() => undefined);
   }
 
   /** Starts the segment that follows `hash`. Every added event updates `hash`. */
-  static async create(path: string, start: ChainStart, hash: RunningHash): Promise<SegmentWriter> {
+  static async create(
+    path: string,
+    start: ChangeLogBase,
+    hash: RunningHash,
+  ): Promise<SegmentWriter> {
     return new SegmentWriter({ path, file: await PrivateFile.create(path) }, start, hash);
   }
 
@@ -86,30 +90,30 @@ export class SegmentWriter {
       const line = eventLine(event);
       this.#hash.add(revision, line);
       this.#text += `${line}\n`;
-      if (this.#text.length >= textBytes) await this.#flush();
+      if (this.#text.length >= flushThresholdBytes) await this.#flush();
     }
   }
 
   /** Completes the file and returns the segment's name. */
   async close(): Promise<ClosedSegment> {
     this.#hash.seal();
-    const { first, before } = this.#head;
+    const { first, before } = this.#header;
     const [last, after] = [this.#hash.revision, this.#hash.digest];
     this.#text += jsonLine({ last, after, events: this.#events });
     await this.#flush();
-    this.#feed.end();
-    await this.#written;
-    await this.#file.lend();
+    this.#input.end();
+    await this.#pipelineDone;
+    await this.#file.publishWithoutSync();
     const { mark } = this.#hash.point;
     const marks = { before: before.slice(0, mark.length), after: mark };
     const name = { first, last, ...marks, seenMs: this.#seenMs };
-    return { path: this.#path, name, sizeBytes: this.#passed.count };
+    return { path: this.#path, name, sizeBytes: this.#counter.count };
   }
 
   /** Removes the file, unless it is complete. */
   async discard(): Promise<void> {
-    this.#feed.destroy();
-    await Promise.allSettled([this.#written]);
+    this.#input.destroy();
+    await Promise.allSettled([this.#pipelineDone]);
     await this.#file.discard();
   }
 
@@ -117,7 +121,7 @@ export class SegmentWriter {
     const text = this.#text;
     this.#text = '';
     this.#bytes += text.length;
-    if (this.#feed.write(text, 'latin1')) return;
-    await Promise.race([once(this.#feed, 'drain'), this.#written]);
+    if (this.#input.write(text, 'latin1')) return;
+    await Promise.race([once(this.#input, 'drain'), this.#pipelineDone]);
   }
 }

@@ -1,18 +1,18 @@
 import { open } from 'node:fs/promises';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { encrypt } from '../formats/encryption.ts';
-import { corrupt } from '../formats/format-errors.ts';
+import { corruptError } from '../formats/format-errors.ts';
 import { gzipStored } from '../formats/gzip.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';
-import { readHead, readSegment } from './read-segment.ts';
-import { type ChainStart, RunningHash } from './running-hash.ts';
+import { readSegment, readSegmentHeader } from './read-segment.ts';
+import { type ChangeLogBase, RunningHash } from './running-hash.ts';
 import type { ClosedSegment } from './segment-writer.ts';
 import { segmentKey } from './stored-chain.ts';
 
 export interface WrittenSegment extends ClosedSegment {
-  readonly start: ChainStart;
+  readonly start: ChangeLogBase;
   /** The base snapshot's encryption key, or null if it is unencrypted. */
   readonly key: SnapshotKey | null;
 }
@@ -32,8 +32,8 @@ export async function storeSegment(
     const content = file.createReadStream({ autoClose: false });
     const stored = key === null ? content : gzipStored(encrypt(content, { key, plainBytes }));
     await objects.create(segmentKey(start, name), stored, bounds);
-  } catch (problem) {
-    if (!isAlreadyExistsError(problem)) throw problem;
+  } catch (error) {
+    if (!isAlreadyExistsError(error)) throw error;
     await confirmStored(objects, segment, bounds);
   } finally {
     await file.close();
@@ -52,23 +52,23 @@ async function confirmStored(
   const objectKey = segmentKey(start, name);
   const keys = key === null ? [] : [key];
   try {
-    const { before } = await readHead(await objects.read(objectKey, bounds), keys);
+    const { before } = await readSegmentHeader(await objects.read(objectKey, bounds), keys);
     const hash = new RunningHash({ revision: name.first - 1, digest: before });
     const stored = await objects.read(objectKey, bounds);
     for await (const _ of readSegment(stored, { start, hash, keys }))
       bounds.signal.throwIfAborted();
     const { revision, mark } = hash.point;
     if (revision !== name.last || mark !== name.after)
-      throw corrupt('it contains different revisions');
-  } catch (problem) {
-    if (!(problem instanceof E2dError) || !problem.code.startsWith('E2D_SNAPSHOT_')) throw problem;
+      throw corruptError('it contains different revisions');
+  } catch (error) {
+    if (!(error instanceof E2dError) || !error.code.startsWith('E2D_SNAPSHOT_')) throw error;
     throw new E2dError(
       `Cannot store revisions ${name.first} to ${name.last}: the backup store already has an ` +
-        `unusable object "${objectKey}" (${textOf(problem)}).`,
+        `unusable object "${objectKey}" (${textOf(error)}).`,
       {
         code: 'E2D_CHAIN_BROKEN',
         remedy: 'A new snapshot restarts the change log.',
-        cause: problem,
+        cause: error,
       },
     );
   }

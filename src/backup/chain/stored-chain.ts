@@ -16,24 +16,27 @@ import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts
 import { snapshotKeyError } from '../formats/format-errors.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
-import { type ChainStart, RunningHash } from './running-hash.ts';
+import { type ChangeLogBase, RunningHash } from './running-hash.ts';
 
 /** The directory for all change logs of a lineage, with a trailing slash. */
-export const lineageFolder = (lineage: string): string =>
+export const lineageDirectory = (lineage: string): string =>
   `${changeLogDirectory}/${encodeURIComponent(lineage)}/`;
 
-const folderOf = ({ lineage, snapshotId }: Pick<ChainStart, 'lineage' | 'snapshotId'>): string =>
-  `${lineageFolder(lineage)}${snapshotId}/`;
+const changeLogDirectoryOf = ({
+  lineage,
+  snapshotId,
+}: Pick<ChangeLogBase, 'lineage' | 'snapshotId'>): string =>
+  `${lineageDirectory(lineage)}${snapshotId}/`;
 
-export const segmentKey = (start: ChainStart, name: SegmentName): string =>
-  `${folderOf(start)}${nameOfSegment(name)}`;
+export const segmentKey = (start: ChangeLogBase, name: SegmentName): string =>
+  `${changeLogDirectoryOf(start)}${nameOfSegment(name)}`;
 
-export const coverageRecordKey = (start: ChainStart, record: CoverageRecord): string =>
-  `${folderOf(start)}${nameOfCoverageRecord(record)}`;
+export const coverageRecordKey = (start: ChangeLogBase, record: CoverageRecord): string =>
+  `${changeLogDirectoryOf(start)}${nameOfCoverageRecord(record)}`;
 
 /** A full snapshot and its stored change log. */
-export interface StoredChain extends ChangeLog {
-  readonly start: ChainStart;
+export interface StoredChangeLog extends ChangeLog {
+  readonly start: ChangeLogBase;
   /** The encryption key of the snapshot and its segments, or null if they are unencrypted. */
   readonly key: SnapshotKey | null;
   /** The size of all stored segments, including redundant ones. */
@@ -41,23 +44,23 @@ export interface StoredChain extends ChangeLog {
 }
 
 /**
- * Lists a snapshot's segments and joins them with `chainOf`. Backup store errors are passed
+ * Lists a snapshot's segments and joins them with `buildChangeLog`. Backup store errors are passed
  * through.
  */
-export async function listChain(
+export async function listChangeLog(
   objects: ObjectStore,
   record: SnapshotRecord,
   { keys, signal }: Bounds & { readonly keys: readonly SnapshotKey[] },
-): Promise<StoredChain> {
-  const folder = folderOf({ lineage: record.lineage, snapshotId: record.id });
-  return chainOf(record, await objects.list(folder, { signal }), keys);
+): Promise<StoredChangeLog> {
+  const directory = changeLogDirectoryOf({ lineage: record.lineage, snapshotId: record.id });
+  return buildChangeLog(record, await objects.list(directory, { signal }), keys);
 }
 
 /**
  * Joins a snapshot's listed segments into a change log, using only their names. Throws
  * `E2D_SNAPSHOT_KEY` if the snapshot is encrypted and its key is not in `keys`.
  */
-export function chainOf(
+export function buildChangeLog(
   {
     id,
     lineage,
@@ -66,7 +69,7 @@ export function chainOf(
   }: Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>,
   found: readonly StoredObject[],
   keys: readonly SnapshotKey[],
-): StoredChain {
+): StoredChangeLog {
   const key = keys.find((one) => one.id === encryptionKeyId) ?? null;
   if (key === null && encryptionKeyId !== null) {
     throw snapshotKeyError(
@@ -74,12 +77,12 @@ export function chainOf(
     );
   }
   const start = { lineage, snapshotId: id, revision };
-  const folder = folderOf(start);
+  const directory = changeLogDirectoryOf(start);
   const listed: Segment[] = [];
   const coverage: CoverageRecord[] = [];
   for (const { key: path, sizeBytes } of found) {
-    const name = parseSegmentName(path.slice(folder.length));
-    const record = name === null ? parseCoverageRecordName(path.slice(folder.length)) : null;
+    const name = parseSegmentName(path.slice(directory.length));
+    const record = name === null ? parseCoverageRecordName(path.slice(directory.length)) : null;
     if (name !== null) listed.push({ ...name, key: path, storedBytes: sizeBytes });
     if (record !== null) coverage.push(record);
   }

@@ -5,10 +5,10 @@ import { anySignal } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { CompactedFault } from '../../etcd/client/etcd-fault.ts';
-import type { WatchAnswer, WatchedEvent } from '../../etcd/client/watch-messages.ts';
+import type { WatchedEvent, WatchResponse } from '../../etcd/client/watch-messages.ts';
 import { eventLine } from '../chain/event-lines.ts';
 import { RunningHash } from '../chain/running-hash.ts';
-import { ChainAbandoned, ChainEnd } from './chain-end.ts';
+import { ChangeLogDivergedError, ChangeLogEndedError } from './chain-end.ts';
 import type { ChangeSpool } from './change-spool.ts';
 import { CommitTimes, type RevisionRead } from './commit-times.ts';
 import { LeaseTimes } from './lease-times.ts';
@@ -18,13 +18,13 @@ import { losesDeletions, requireUncompacted } from './lost-deletions.ts';
 import type { OpenFile } from './segment-files.ts';
 
 /** The uncompressed size at which a segment is closed immediately. */
-const fullBytes = 8 * 1024 * 1024;
+const maxSegmentBytes = 8 * 1024 * 1024;
 
-export interface FollowerParts {
+export interface FollowerDeps {
   readonly endpoint: EtcdEndpoint;
   readonly clock: Clock;
   readonly spool: ChangeSpool;
-  /** Throws `ChainEnd` when the change log ends for a reason that an etcd watch cannot detect. */
+  /** Throws `ChangeLogEndedError` when the change log ends for a reason that an etcd watch cannot detect. */
   readonly watchForEnd: (signal: AbortSignal) => Promise<never>;
   readonly delayMs: number;
   /**
@@ -44,7 +44,7 @@ type FollowedLog = Pick<LogStart, 'start' | 'key' | 'anchor' | 'coveredMs'>;
 
 /** Watches all changes in etcd and writes them to segments. */
 export class ChangeFollower {
-  readonly #parts: FollowerParts;
+  readonly #parts: FollowerDeps;
   readonly #log: FollowedLog;
   readonly #times: CommitTimes;
   readonly #leases: LeaseTimes;
@@ -53,22 +53,22 @@ export class ChangeFollower {
   #hash: RunningHash;
   #open: OpenSegment | null = null;
   /** True if the segment must be closed as soon as its last revision is complete. */
-  #isDue = false;
+  #isCloseDue = false;
   /** True while more events of the last revision may come. */
   #isPartial = false;
   /** The last revision for which an event has arrived. */
-  #last = 0;
+  #lastRevision = 0;
   /** The newest revision in any watch response header. Events up to it are arriving late. */
-  #past = 0;
+  #newestHeaderRevision = 0;
   /** True once this watch has shown that etcd's history is the stored one. */
   #isVerified = false;
   #losesDeletions = false;
   /** The first revision that may lack deletions, until that has been ruled out. */
-  #suspect: number | null = null;
+  #suspectRevision: number | null = null;
   /** Serializes operations on the segment. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: FollowerParts, log: FollowedLog) {
+  constructor(parts: FollowerDeps, log: FollowedLog) {
     const { anchor, coveredMs } = log;
     this.#parts = parts;
     this.#log = log;
@@ -95,19 +95,21 @@ export class ChangeFollower {
 
   /** Takes a linearizable read of etcd's revision. Throws if the change log cannot be continued. */
   async noteRead(read: RevisionRead, signal: AbortSignal): Promise<void> {
-    const isStalled = this.#times.newest > this.#last;
+    const isStalled = this.#times.newest > this.#lastRevision;
     if (read.revision >= this.#anchor.after.revision) this.#times.note(read);
-    this.#requireNoneLost();
+    this.#requireNoLostSegment();
     // If all events of the newest revision were dropped, the watch sends nothing at all.
     if (!isStalled || !this.#losesDeletions) return;
-    await requireUncompacted(this.#parts.endpoint, this.#last + 1, signal).catch((problem) => {
-      if (problem instanceof CompactedFault) throw problem;
-    });
+    await requireUncompacted(this.#parts.endpoint, this.#lastRevision + 1, signal).catch(
+      (error) => {
+        if (error instanceof CompactedFault) throw error;
+      },
+    );
   }
 
   /**
    * Follows etcd until the spool is full, or throws on failure. It can be called again, unless
-   * `whyEnded` recognizes the error.
+   * `changeLogEndReason` recognizes the error.
    */
   async follow(signal: AbortSignal): Promise<void> {
     // A lagging member would otherwise appear to have been rolled back.
@@ -123,98 +125,101 @@ export class ChangeFollower {
 
   async #followUpTo(revision: number, signal: AbortSignal): Promise<void> {
     this.#hash = new RunningHash(this.#anchor.before);
-    this.#last = this.#hash.revision;
-    [this.#isVerified, this.#suspect] = [false, null];
+    this.#lastRevision = this.#hash.revision;
+    [this.#isVerified, this.#suspectRevision] = [false, null];
     this.#losesDeletions = losesDeletions((await this.#parts.endpoint.status({ signal })).version);
     // Some leases may have been recorded only in a segment that was discarded.
     this.#leases.forget();
-    const ending = new AbortController();
-    const until = anySignal([signal, ending.signal]);
+    const controller = new AbortController();
+    const watchSignal = anySignal([signal, controller.signal]);
     // Each segment has a timer that listens to this signal, even if the segment fills up early.
-    setMaxListeners(0, until);
-    const end = (problem: unknown) => ending.abort(problem);
-    this.#parts.watchForEnd(until).catch(end);
+    setMaxListeners(0, watchSignal);
+    const end = (error: unknown) => controller.abort(error);
+    this.#parts.watchForEnd(watchSignal).catch(end);
     try {
-      await this.#watch(revision, until, end);
-    } catch (problem) {
-      ending.signal.throwIfAborted();
-      throw problem;
+      await this.#watch(revision, watchSignal, end);
+    } catch (error) {
+      controller.signal.throwIfAborted();
+      throw error;
     } finally {
-      ending.abort();
-      await this.#inTurn(() => this.#leave());
+      controller.abort();
+      await this.#serialize(() => this.#closeOrDiscardSegment());
     }
   }
 
-  async #watch(upTo: number, signal: AbortSignal, end: (problem: unknown) => void): Promise<void> {
+  async #watch(upTo: number, signal: AbortSignal, end: (error: unknown) => void): Promise<void> {
     const { endpoint, spool } = this.#parts;
-    const answers = await endpoint.watch({ from: this.#last + 1, signal });
-    let hasBegun = false;
-    for await (const answer of answers) {
-      if (!hasBegun) this.#begin(answer);
-      hasBegun = true;
-      await this.#inTurn(() => this.#take(answer, signal, end));
-      if (spool.isFull || (this.#last >= upTo && !this.#isPartial)) return;
+    const responses = await endpoint.watch({ from: this.#lastRevision + 1, signal });
+    let hasStarted = false;
+    for await (const response of responses) {
+      if (!hasStarted) this.#onWatchStarted(response);
+      hasStarted = true;
+      await this.#serialize(() => this.#handleResponse(response, signal, end));
+      if (spool.isFull || (this.#lastRevision >= upTo && !this.#isPartial)) return;
     }
   }
 
   /** S6: a stored change log must never be continued with a different history. */
-  #begin({ revision }: WatchAnswer): void {
+  #onWatchStarted({ revision }: WatchResponse): void {
     const { after } = this.#anchor;
-    this.#past = revision;
+    this.#newestHeaderRevision = revision;
     if (revision < after.revision) {
-      const now = `etcd is at revision ${revision}, but the backup store has ${after.revision}`;
-      throw new ChainAbandoned(`the cluster was rolled back: ${now}`);
+      const detail = `etcd is at revision ${revision}, but the backup store has ${after.revision}`;
+      throw new ChangeLogDivergedError(`the cluster was rolled back: ${detail}`);
     }
     this.#parts.onProgress(after.revision, 0);
   }
 
-  async #take(
-    answer: WatchAnswer,
+  async #handleResponse(
+    response: WatchResponse,
     signal: AbortSignal,
-    end: (problem: unknown) => void,
+    end: (error: unknown) => void,
   ): Promise<void> {
-    if (answer.events.length > 0 && !this.#isPartial) await this.#checkAnswer(answer, signal);
-    for (const { revision, events } of byRevision(answer.events)) {
-      if (revision !== this.#last) this.#isPartial = false;
-      if (revision !== this.#last && revision !== this.#last + 1) {
-        throw new ChainEnd(`revision ${revision} came after ${this.#last}: changes were missed`);
+    if (response.events.length > 0 && !this.#isPartial) await this.#checkResponse(response, signal);
+    for (const { revision, events } of byRevision(response.events)) {
+      if (revision !== this.#lastRevision) this.#isPartial = false;
+      if (revision !== this.#lastRevision && revision !== this.#lastRevision + 1) {
+        throw new ChangeLogEndedError(
+          `revision ${revision} came after ${this.#lastRevision}: changes were missed`,
+        );
       }
-      this.#last = revision;
+      this.#lastRevision = revision;
       this.#isPartial = true;
-      if (revision <= this.#anchor.after.revision) this.#repeat(revision, events);
+      if (revision <= this.#anchor.after.revision) this.#rehashEvents(revision, events);
       else {
-        this.#open ??= await this.#begun(signal, end);
+        this.#open ??= await this.#openSegment(signal, end);
         await this.#write(this.#open, { revision, events }, signal);
       }
     }
-    this.#isPartial = answer.isPartial;
-    this.#past = Math.max(this.#past, answer.revision);
-    if (answer.isPartial) return;
-    if (this.#last === this.#anchor.after.revision && !this.#isVerified) this.#verify();
-    if (this.#isDue || (this.#open?.writer.bytes ?? 0) >= fullBytes) await this.#close(signal);
+    this.#isPartial = response.isPartial;
+    this.#newestHeaderRevision = Math.max(this.#newestHeaderRevision, response.revision);
+    if (response.isPartial) return;
+    if (this.#lastRevision === this.#anchor.after.revision && !this.#isVerified) this.#verify();
+    if (this.#isCloseDue || (this.#open?.writer.bytes ?? 0) >= maxSegmentBytes)
+      await this.#close(signal);
   }
 
   /**
    * Events that etcd sends as they happen are complete. Only those that it reads back from its
    * database can lack deletions. A backlog may be either, and is checked once, at its end.
    */
-  async #checkAnswer({ revision }: WatchAnswer, signal: AbortSignal): Promise<void> {
+  async #checkResponse({ revision }: WatchResponse, signal: AbortSignal): Promise<void> {
     if (!this.#losesDeletions) return;
-    const next = this.#last + 1;
-    const isReadBack = revision > next || next <= this.#past;
-    if (isReadBack || next <= this.#times.newest) this.#suspect ??= next;
+    const next = this.#lastRevision + 1;
+    const isReadBack = revision > next || next <= this.#newestHeaderRevision;
+    if (isReadBack || next <= this.#times.newest) this.#suspectRevision ??= next;
     if (isReadBack || next >= this.#times.newest) await this.#clearSuspect(signal);
   }
 
   async #clearSuspect(signal: AbortSignal): Promise<void> {
-    if (this.#suspect === null) return;
-    await requireUncompacted(this.#parts.endpoint, this.#suspect, signal);
-    this.#suspect = null;
+    if (this.#suspectRevision === null) return;
+    await requireUncompacted(this.#parts.endpoint, this.#suspectRevision, signal);
+    this.#suspectRevision = null;
   }
 
-  #requireNoneLost(): void {
+  #requireNoLostSegment(): void {
     if (!this.#parts.spool.lost.has(this.#log.start.snapshotId)) return;
-    throw new ChainEnd('a segment was lost before it could be stored');
+    throw new ChangeLogEndedError('a segment was lost before it could be stored');
   }
 
   /** Compares the last segment, which was read again, with the stored one. */
@@ -223,14 +228,14 @@ export class ChangeFollower {
     const { after } = this.#anchor;
     const { revision, mark } = this.#hash.point;
     if (revision !== after.revision || mark !== after.mark) {
-      throw new ChainAbandoned(
+      throw new ChangeLogDivergedError(
         `revision ${after.revision} in etcd differs from the one in the backup store`,
       );
     }
     this.#isVerified = true;
   }
 
-  #repeat(revision: number, events: readonly StoredEvent[]): void {
+  #rehashEvents(revision: number, events: readonly StoredEvent[]): void {
     for (const event of events) this.#hash.add(revision, eventLine(event));
   }
 
@@ -239,16 +244,16 @@ export class ChangeFollower {
     { revision, events }: Changes,
     signal: AbortSignal,
   ): Promise<void> {
-    const arrival = { toMs: this.#nowMs(), isLate: revision <= this.#past };
+    const arrival = { toMs: this.#nowMs(), isLate: revision <= this.#newestHeaderRevision };
     const seen = this.#times.spanOf(revision, arrival);
     const leases = await this.#leases.firstSeenIn(events, signal);
     await writer.add({ revision, seen, leases, ...this.#hashes.take(), events });
   }
 
   /** Starts a segment, which is closed after the delay. */
-  async #begun(signal: AbortSignal, end: (problem: unknown) => void): Promise<OpenSegment> {
+  async #openSegment(signal: AbortSignal, end: (error: unknown) => void): Promise<OpenSegment> {
     this.#verify();
-    this.#requireNoneLost();
+    this.#requireNoLostSegment();
     const before = { revision: this.#hash.revision, digest: this.#hash.digest };
     const writer = await this.#parts.spool.files.begin(this.#log.start, this.#hash);
     const open = { writer, before };
@@ -261,9 +266,9 @@ export class ChangeFollower {
     const { clock, delayMs, spool } = this.#parts;
     await pause(delayMs, clock, signal);
     await spool.emptied(this.#log.start.snapshotId, { signal });
-    await this.#inTurn(async () => {
+    await this.#serialize(async () => {
       if (this.#open !== open) return;
-      this.#isDue = true;
+      this.#isCloseDue = true;
       if (!this.#isPartial) await this.#close(signal);
     });
   }
@@ -276,7 +281,7 @@ export class ChangeFollower {
     const { start, key } = this.#log;
     const closed = await writer.close();
     const { last, seenMs } = closed.name;
-    [this.#open, this.#isDue] = [null, false];
+    [this.#open, this.#isCloseDue] = [null, false];
     this.#anchor = { before, after: this.#hash.point, seenMs };
     spool.put({ ...closed, start, key });
     this.#hashes.ask(last, signal);
@@ -287,17 +292,17 @@ export class ChangeFollower {
    * Keeps the open segment, unless its last revision is incomplete. The next watch then fetches it
    * again.
    */
-  async #leave(): Promise<void> {
-    const ended = AbortSignal.abort();
+  async #closeOrDiscardSegment(): Promise<void> {
+    const abortedSignal = AbortSignal.abort();
     // If the segment cannot be written now, the next watch also fetches it again.
-    if (!this.#isPartial) await this.#close(ended).catch(() => undefined);
+    if (!this.#isPartial) await this.#close(abortedSignal).catch(() => undefined);
     await this.#open?.writer.discard();
-    [this.#open, this.#isDue, this.#isPartial] = [null, false, false];
+    [this.#open, this.#isCloseDue, this.#isPartial] = [null, false, false];
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
+  #serialize<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => undefined);
     return done;
   }
 

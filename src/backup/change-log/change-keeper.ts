@@ -5,28 +5,28 @@ import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
-import { ChangeLog, type ChangeLogParts } from './change-log.ts';
+import { ChangeLog, type ChangeLogDeps } from './change-log.ts';
 import { ChangeSpool } from './change-spool.ts';
-import { latestLog } from './continue-behind.ts';
+import { findLatestLogBase } from './continue-behind.ts';
 import { EarlyChangeLog } from './early-change-log.ts';
-import { type BegunSnapshot, startOfEmptyLog } from './log-start.ts';
+import { type StartedSnapshot, startOfEmptyLog } from './log-start.ts';
 import { RecordQueue } from './record-queue.ts';
 import type { SegmentFiles } from './segment-files.ts';
-import { StoreUse } from './store-use.ts';
+import { StoreUsageMeter } from './store-use.ts';
 
 /** Applies only if continuous backup is off, and then nothing is followed. */
 const defaultDelayMs = 5_000;
 
-interface KeeperParts {
+interface ContinuousBackupDeps {
   readonly clock: Clock;
   readonly files: SegmentFiles;
   readonly config: Pick<SnapshotConfig, 'backupDelayMs'>;
   /** Opens the backup store, or returns it if it is already open. */
   readonly open: () => Promise<StoreView>;
-  readonly onProblem: (sentence: string) => void;
+  readonly onProblem: (message: string) => void;
 }
 
-export type StoringReport = Pick<ChangesReport, 'monthly'>;
+export type StoreUsageReport = Pick<ChangesReport, 'monthly'>;
 
 /** The cluster whose change log a stopping node completes although it was not writing it. */
 export interface LogOwner {
@@ -38,26 +38,26 @@ export interface LogOwner {
  * Owns the watches and the spool of continuous backup. The backup chart decides when a change log
  * is followed, uploaded and completed.
  */
-export class ChangeKeeper {
-  readonly #parts: KeeperParts;
+export class ContinuousBackup {
+  readonly #parts: ContinuousBackupDeps;
   readonly #spool: ChangeSpool;
   readonly #records: RecordQueue;
-  readonly #use: StoreUse;
+  readonly #usage: StoreUsageMeter;
   /** The change log that is followed, or was followed last. */
   #log: ChangeLog | null = null;
   #early: EarlyChangeLog | null = null;
   /** Settles once the upload has released the spool, however it ended. */
-  #storing: Promise<unknown> = Promise.resolve();
+  #uploading: Promise<unknown> = Promise.resolve();
   #abandonedId: string | null = null;
 
-  constructor(parts: KeeperParts) {
+  constructor(parts: ContinuousBackupDeps) {
     this.#parts = parts;
     this.#spool = new ChangeSpool(parts.files);
-    this.#use = new StoreUse(parts.clock);
+    this.#usage = new StoreUsageMeter(parts.clock);
     this.#records = new RecordQueue({
       objects: async () => (await parts.open()).catalogue.store.objects,
       isHeld: (snapshotId) => this.#spool.isHeld(snapshotId),
-      onStored: (sizeBytes) => this.#use.note(sizeBytes),
+      onStored: (sizeBytes) => this.#usage.note(sizeBytes),
     });
   }
 
@@ -65,11 +65,11 @@ export class ChangeKeeper {
    * Emits once it follows, and whenever more segments are ready for upload. It never completes: if
    * the change log cannot be continued, the last emission says why.
    */
-  follow(request: Pick<ChangeLogParts, 'snapshotId' | 'endpoint'>): Observable<FollowedChanges> {
+  follow(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint'>): Observable<FollowedChanges> {
     return new Observable((subscriber) => {
       const { snapshotId } = request;
       const previous = this.#log;
-      const log = this.#early?.adopt(snapshotId) ?? this.#started(request);
+      const log = this.#early?.adopt(snapshotId) ?? this.#startLog(request);
       this.#log = log;
       const emit = () => {
         const waits = this.#spool.waiting.length > 0;
@@ -88,31 +88,31 @@ export class ChangeKeeper {
    */
   async followDuring<T>(
     endpoint: EtcdEndpoint,
-    save: (onBegun: (snapshot: BegunSnapshot) => void) => Promise<T>,
+    save: (onBegun: (snapshot: StartedSnapshot) => void) => Promise<T>,
   ): Promise<T> {
     let early: EarlyChangeLog | undefined;
     try {
       const saved = await save((snapshot) => {
         const { snapshotId } = snapshot.start;
         void this.#early?.discard();
-        const log = this.#logOf({ snapshotId, endpoint, start: startOfEmptyLog(snapshot) });
+        const log = this.#createLog({ snapshotId, endpoint, start: startOfEmptyLog(snapshot) });
         const parts = { clock: this.#parts.clock, spool: this.#spool, records: this.#records };
         early = new EarlyChangeLog(log, parts);
         this.#early = early;
       });
       early?.discardUnlessAdoptedSoon();
       return saved;
-    } catch (problem) {
+    } catch (error) {
       await early?.discard();
-      throw problem;
+      throw error;
     }
   }
 
   /** Uploads all segments that are ready, in order. */
   store(signal: AbortSignal): Promise<StoredChanges | null> {
-    const storing = this.#store(signal);
-    this.#storing = storing.catch(() => undefined);
-    return storing;
+    const uploading = this.#store(signal);
+    this.#uploading = uploading.catch(() => undefined);
+    return uploading;
   }
 
   /**
@@ -120,12 +120,12 @@ export class ChangeKeeper {
    * log is looked up in the backup store instead of being the one that this node followed.
    */
   async storeLast(signal: AbortSignal, owner?: LogOwner): Promise<StoredChanges | null> {
-    await Promise.all([this.close(), this.#storing]);
+    await Promise.all([this.close(), this.#uploading]);
     // Upload the spooled segments first, because etcd may not respond in time.
     await this.store(signal);
     if (owner !== undefined) {
-      const entry = await latestLog(await this.#parts.open(), { ...owner, signal });
-      this.#log = entry && this.#logOf({ snapshotId: entry.id, endpoint: owner.endpoint });
+      const entry = await findLatestLogBase(await this.#parts.open(), { ...owner, signal });
+      this.#log = entry && this.#createLog({ snapshotId: entry.id, endpoint: owner.endpoint });
     }
     await this.#log?.catchUp(signal);
     const stored = await this.store(signal);
@@ -148,8 +148,8 @@ export class ChangeKeeper {
     return this.#abandonedId;
   }
 
-  report(): StoringReport {
-    return { monthly: this.#use.monthly() };
+  report(): StoreUsageReport {
+    return { monthly: this.#usage.monthly() };
   }
 
   async #store(signal: AbortSignal): Promise<StoredChanges | null> {
@@ -164,13 +164,13 @@ export class ChangeKeeper {
         if (!log?.storedRevision || this.#spool.lost.has(log.snapshotId)) return null;
         return { snapshotId: log.snapshotId, revision: log.storedRevision, atMs: clock.nowMs() };
       }
-      this.#use.note(segment.sizeBytes);
+      this.#usage.note(segment.sizeBytes);
       if (segment.start.snapshotId !== log?.snapshotId) continue;
       log.storedRevision = Math.max(log.storedRevision, segment.name.last);
     }
   }
 
-  #logOf(request: Pick<ChangeLogParts, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
+  #createLog(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
     const { clock, config, open, onProblem } = this.#parts;
     return new ChangeLog({
       ...request,
@@ -186,8 +186,8 @@ export class ChangeKeeper {
     });
   }
 
-  #started(request: Pick<ChangeLogParts, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
-    const log = this.#logOf(request);
+  #startLog(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
+    const log = this.#createLog(request);
     log.run();
     return log;
   }

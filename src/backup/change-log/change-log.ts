@@ -5,17 +5,22 @@ import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { CompactedFault } from '../../etcd/client/etcd-fault.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
-import { ChainAbandoned, ChainEnd, ChainSuperseded, whyEnded } from './chain-end.ts';
+import {
+  ChangeLogDivergedError,
+  ChangeLogEndedError,
+  ChangeLogSupersededError,
+  changeLogEndReason,
+} from './chain-end.ts';
 import { ChangeFollower } from './change-follower.ts';
 import type { ChangeSpool } from './change-spool.ts';
 import { CoverageWatch } from './coverage-watch.ts';
 import { findLogStart, type LogStart } from './log-start.ts';
 import type { RecordQueue } from './record-queue.ts';
-import { watchChain } from './watch-chain.ts';
+import { watchChangeLog } from './watch-chain.ts';
 
 const retryMs = 2_000;
 
-export interface ChangeLogParts {
+export interface ChangeLogDeps {
   readonly snapshotId: string;
   readonly endpoint: EtcdEndpoint;
   /** Given while the snapshot is not in the backup store yet. */
@@ -26,12 +31,12 @@ export interface ChangeLogParts {
   readonly records: RecordQueue;
   readonly open: () => Promise<StoreView>;
   readonly onAbandoned: () => void;
-  readonly onProblem: (sentence: string) => void;
+  readonly onProblem: (message: string) => void;
 }
 
 export type LogState = Omit<FollowedChanges, 'snapshotId' | 'waits'>;
 
-interface Begun {
+interface LogSession {
   readonly log: LogStart;
   readonly follower: ChangeFollower;
   readonly coverage: CoverageWatch;
@@ -45,12 +50,12 @@ export class ChangeLog {
   onChange: () => void = () => undefined;
   /** The last revision of this change log that is known to be in the backup store. */
   storedRevision = 0;
-  readonly #parts: ChangeLogParts;
-  readonly #ending = new AbortController();
+  readonly #parts: ChangeLogDeps;
+  readonly #stopController = new AbortController();
   #running: Promise<unknown> | null = null;
-  #begun: Begun | null = null;
+  #session: LogSession | null = null;
 
-  constructor(parts: ChangeLogParts) {
+  constructor(parts: ChangeLogDeps) {
     this.#parts = parts;
     this.snapshotId = parts.snapshotId;
   }
@@ -58,74 +63,74 @@ export class ChangeLog {
   /** Follows etcd until `stop`, or until the change log cannot be continued. */
   run(): void {
     // It rejects only when it is stopped.
-    this.#running = this.#run(this.#ending.signal).catch(() => undefined);
+    this.#running = this.#run(this.#stopController.signal).catch(() => undefined);
   }
 
   /** True between `run` and `stop`. */
   get isFollowing(): boolean {
-    return this.#running !== null && !this.#ending.signal.aborted;
+    return this.#running !== null && !this.#stopController.signal.aborted;
   }
 
   /** Resolves once the last segment is in the spool. */
   async stop(): Promise<void> {
-    this.#ending.abort();
+    this.#stopController.abort();
     await this.#running;
   }
 
   /** Reads up to the revision that the local etcd has now, which needs no quorum. */
   async catchUp(signal: AbortSignal): Promise<void> {
-    this.#begun ??= await this.#begin(signal);
+    this.#session ??= await this.#openSession(signal);
     try {
-      await this.#begun.follower.catchUp(signal);
-    } catch (problem) {
-      await this.#recordGap(problem, signal);
-      throw problem;
+      await this.#session.follower.catchUp(signal);
+    } catch (error) {
+      await this.#recordGap(error, signal);
+      throw error;
     }
   }
 
   async recordIdle(signal: AbortSignal): Promise<void> {
-    await this.#begun?.coverage.finish(signal);
+    await this.#session?.coverage.finish(signal);
   }
 
   async #run(signal: AbortSignal): Promise<void> {
     const { clock, spool, onProblem, onAbandoned } = this.#parts;
     for (;;) {
       try {
-        this.#begun ??= await this.#begin(signal);
-        await this.#begun.follower.follow(signal);
+        this.#session ??= await this.#openSession(signal);
+        await this.#session.follower.follow(signal);
         await spool.emptied(this.snapshotId, { signal });
-      } catch (problem) {
+      } catch (error) {
         signal.throwIfAborted();
-        if (problem instanceof ChainAbandoned) onAbandoned();
-        if (problem instanceof ChainSuperseded) return this.#update({ isSuperseded: true });
-        await this.#recordGap(problem, signal);
-        const ended = whyEnded(problem);
-        if (ended !== null) return this.#update({ ended, ...this.#lossOf(problem) });
+        if (error instanceof ChangeLogDivergedError) onAbandoned();
+        if (error instanceof ChangeLogSupersededError) return this.#update({ isSuperseded: true });
+        await this.#recordGap(error, signal);
+        const ended = changeLogEndReason(error);
+        if (ended !== null) return this.#update({ ended, ...this.#restoreLimitOf(error) });
         this.#update({ isStuck: true });
-        onProblem(`Continuous backup is interrupted and will be retried: ${textOf(problem)}`);
+        onProblem(`Continuous backup is interrupted and will be retried: ${textOf(error)}`);
         await pause(retryMs, clock, signal);
       }
     }
   }
 
-  #lossOf(problem: unknown): Pick<LogState, 'restorableUpTo'> {
+  #restoreLimitOf(error: unknown): Pick<LogState, 'restorableUpTo'> {
     if (this.#parts.spool.lost.has(this.snapshotId)) return { restorableUpTo: this.storedRevision };
-    const restorableUpTo = problem instanceof ChainEnd ? problem.restorableUpTo : undefined;
+    const restorableUpTo = error instanceof ChangeLogEndedError ? error.restorableUpTo : undefined;
     return restorableUpTo === undefined ? {} : { restorableUpTo };
   }
 
-  async #recordGap(problem: unknown, signal: AbortSignal): Promise<void> {
-    if (!(problem instanceof CompactedFault) || this.#begun === null) return;
+  async #recordGap(error: unknown, signal: AbortSignal): Promise<void> {
+    if (!(error instanceof CompactedFault) || this.#session === null) return;
     const { records, clock } = this.#parts;
-    const { log, follower } = this.#begun;
-    const [{ point }, upTo] = [follower.end, problem.oldestRevision - 1];
+    const { log, follower } = this.#session;
+    const [{ point }, upTo] = [follower.end, error.oldestRevision - 1];
     // In this case only the last segment was compacted. It was needed only for comparison.
     if (upTo <= point.revision) return;
     records.add(log.start, { ...point, kind: 'gap', upTo, atMs: clock.wallTime().getTime() });
     await records.flush(signal);
   }
 
-  async #begin(signal: AbortSignal): Promise<Begun> {
+  async #openSession(signal: AbortSignal): Promise<LogSession> {
     const { snapshotId, endpoint, clock, delayMs, spool, records, open } = this.#parts;
     await spool.prepare();
     const view = await open();
@@ -142,8 +147,11 @@ export class ChangeLog {
         clock,
         delayMs,
         spool,
-        watchForEnd: (until) =>
-          Promise.race([coverage.watch(until), watchChain(watched, { clock, signal: until })]),
+        watchForEnd: (watchSignal) =>
+          Promise.race([
+            coverage.watch(watchSignal),
+            watchChangeLog(watched, { clock, signal: watchSignal }),
+          ]),
         onProgress: (revision, sizeBytes) => {
           storedBytes += sizeBytes;
           this.#update({ revision, storedBytes, ...(log.users.haveChanged && usersChanged) });
@@ -157,9 +165,9 @@ export class ChangeLog {
     return { log, follower, coverage };
   }
 
-  #update(news: Partial<LogState>): void {
-    const { isStuck: _, ...known } = this.state ?? { revision: 0 };
-    this.state = { ...known, ...news };
+  #update(patch: Partial<LogState>): void {
+    const { isStuck: _, ...previous } = this.state ?? { revision: 0 };
+    this.state = { ...previous, ...patch };
     this.onChange();
   }
 }

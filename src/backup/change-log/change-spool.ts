@@ -4,7 +4,7 @@ import type { Bounds, ObjectStore } from '../store/object-store.ts';
 import type { SegmentFiles } from './segment-files.ts';
 
 /** The spool's size limit, enough for a few hours of a busy cluster. */
-const mostBytes = 1024 ** 3;
+const maxSpoolBytes = 1024 ** 3;
 /** S19: the spool usually shares its disk with etcd, which exits when that disk is full. */
 const maxSpoolBytesOnLowDisk = 32 * 1024 ** 2;
 
@@ -16,7 +16,7 @@ export class ChangeSpool {
   readonly files: SegmentFiles;
   /** The snapshots whose change log lost a segment before it could be uploaded. */
   readonly lost = new Set<string>();
-  readonly #taken = new EventEmitter();
+  readonly #removals = new EventEmitter();
   /** The snapshots that are still being uploaded. Their segments must not be stored yet. */
   readonly #held = new Set<string>();
   #segments: readonly WrittenSegment[] = [];
@@ -24,14 +24,14 @@ export class ChangeSpool {
 
   constructor(files: SegmentFiles) {
     this.files = files;
-    this.#taken.setMaxListeners(0);
+    this.#removals.setMaxListeners(0);
   }
 
   /** Removes the files left by a previous run. This happens only once. */
   prepare(): Promise<void> {
-    this.#clearing ??= this.files.clear().catch((problem: unknown) => {
+    this.#clearing ??= this.files.clear().catch((error: unknown) => {
       this.#clearing = null;
-      throw problem;
+      throw error;
     });
     return this.#clearing;
   }
@@ -42,7 +42,7 @@ export class ChangeSpool {
   }
 
   get isFull(): boolean {
-    const limit = this.files.isDiskLow?.() ? maxSpoolBytesOnLowDisk : mostBytes;
+    const limit = this.files.isDiskLow?.() ? maxSpoolBytesOnLowDisk : maxSpoolBytes;
     return this.#segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= limit;
   }
 
@@ -60,16 +60,16 @@ export class ChangeSpool {
 
   release(snapshotId: string): void {
     this.#held.delete(snapshotId);
-    this.#taken.emit('taken');
+    this.#removals.emit('taken');
   }
 
   /** Removes the segments of a snapshot without uploading them. */
   async discard(snapshotId: string): Promise<void> {
-    const gone = this.#segments.filter(({ start }) => start.snapshotId === snapshotId);
-    this.#segments = this.#segments.filter((one) => !gone.includes(one));
+    const discarded = this.#segments.filter(({ start }) => start.snapshotId === snapshotId);
+    this.#segments = this.#segments.filter((one) => !discarded.includes(one));
     this.release(snapshotId);
     // Files that cannot be removed now are removed at the next start.
-    for (const { path } of gone) await this.files.remove(path).catch(() => undefined);
+    for (const { path } of discarded) await this.files.remove(path).catch(() => undefined);
   }
 
   /** Tells whether this snapshot and all its complete segments are in the backup store. */
@@ -79,7 +79,7 @@ export class ChangeSpool {
 
   /** Resolves once a new segment of this snapshot could be uploaded without waiting. */
   async emptied(snapshotId: string, { signal }: Bounds): Promise<void> {
-    while (!this.#isEmptyFor(snapshotId)) await once(this.#taken, 'taken', { signal });
+    while (!this.#isEmptyFor(snapshotId)) await once(this.#removals, 'taken', { signal });
   }
 
   /** Uploads the first segment and returns it. Returns null if there is none. */
@@ -88,10 +88,10 @@ export class ChangeSpool {
     if (first === undefined) return null;
     try {
       await this.files.store(objects, first, bounds);
-    } catch (problem) {
+    } catch (error) {
       // The file is gone, or an unusable object has the segment's name in the backup store.
-      const { code } = problem as NodeJS.ErrnoException;
-      if (code !== 'ENOENT' && code !== 'E2D_CHAIN_BROKEN') throw problem;
+      const { code } = error as NodeJS.ErrnoException;
+      if (code !== 'ENOENT' && code !== 'E2D_CHAIN_BROKEN') throw error;
       // The later segments of that change log would follow a gap.
       this.lost.add(first.start.snapshotId);
       await this.discard(first.start.snapshotId);
@@ -99,7 +99,7 @@ export class ChangeSpool {
     }
     this.#segments = this.#segments.filter((one) => one !== first);
     await this.files.remove(first.path);
-    this.#taken.emit('taken');
+    this.#removals.emit('taken');
     return first;
   }
 

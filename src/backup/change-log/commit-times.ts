@@ -1,4 +1,4 @@
-import type { SeenSpan } from '../../../machines/backup/chain.ts';
+import type { WriteTimeRange } from '../../../machines/backup/chain.ts';
 
 /** The result of a linearizable read: no later revision was committed before `atMs`. */
 export interface RevisionRead {
@@ -9,15 +9,15 @@ export interface RevisionRead {
 
 /** A revision that is known to have arrived within this time is dated by its arrival alone. */
 const accuracyMs = 1_000;
-const mostReads = 10_000;
+const maxReads = 10_000;
 
 /** Works out when each revision was committed, from reads that are independent of the watch. */
 export class CommitTimes {
   /** In order of revision. */
   readonly #reads: RevisionRead[];
 
-  constructor(known: RevisionRead) {
-    this.#reads = [known];
+  constructor(initialRead: RevisionRead) {
+    this.#reads = [initialRead];
   }
 
   /** The highest revision that etcd is known to have. */
@@ -28,7 +28,7 @@ export class CommitTimes {
   note(read: RevisionRead): void {
     if (read.revision < this.newest) return;
     // Dropping a read can only make a span wider.
-    if (read.revision === this.newest || this.#reads.length >= mostReads) this.#reads.pop();
+    if (read.revision === this.newest || this.#reads.length >= maxReads) this.#reads.pop();
     this.#reads.push(read);
   }
 
@@ -36,7 +36,7 @@ export class CommitTimes {
    * Dates a revision that arrives now. A delayed revision (frozen process, slow disk, lagging
    * member) gets a time span, because no recent read predates it.
    */
-  spanOf(revision: number, { toMs, isLate }: { toMs: number; isLate: boolean }): SeenSpan {
+  spanOf(revision: number, { toMs, isLate }: { toMs: number; isLate: boolean }): WriteTimeRange {
     while ((this.#reads[1]?.revision ?? revision) < revision) this.#reads.shift();
     const fromMs = Math.min(this.#reads[0]?.atMs ?? 0, toMs);
     return { fromMs: isLate || toMs - fromMs > accuracyMs ? fromMs : toMs, toMs };

@@ -1,30 +1,30 @@
 import { defectOf } from '../../../machines/backup/defects.ts';
-import { newestToContinue, type Past } from '../../../machines/backup/past.ts';
+import { newestToContinue, type StoredLineageState } from '../../../machines/backup/past.ts';
 import {
   type E2dEntry,
-  histories,
   isBehind,
   latestHistory,
+  snapshotsByLineage,
 } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
-import { lastRevisionIn, listLatestChains } from '../chain/chain-folders.ts';
+import { lastRevisionIn, listLatestChangeLogs } from '../chain/chain-folders.ts';
 import type { OpenSnapshots, StoreView } from '../snapshots/open-snapshots.ts';
 import type { Bounds } from '../store/object-store.ts';
 
 /** Hashing reads all keys. */
 const hashTimeoutMs = 60_000;
 
-interface Cluster extends Bounds {
+interface ClusterLookup extends Bounds {
   readonly lineage: string;
   readonly endpoint: Pick<EtcdEndpoint, 'hashKv'>;
   /** A listing that the caller already has. */
   readonly listing?: Pick<Listing, 'entries'>;
 }
 
-interface Continuing extends Cluster {
+interface ContinueOptions extends ClusterLookup {
   readonly snapshots: StoreView & Pick<OpenSnapshots, 'config'>;
   readonly clock: Clock;
 }
@@ -34,12 +34,12 @@ interface Continuing extends Cluster {
  * snapshot was taken, on this node's monotonic clock. Returns null if a new snapshot is needed.
  */
 export async function findLogToContinue(
-  past: Past,
+  past: StoredLineageState,
   now: Parameters<typeof newestToContinue>[1],
-  { snapshots, clock, ...cluster }: Continuing,
+  { snapshots, clock, ...cluster }: ContinueOptions,
 ): Promise<{ readonly record: SnapshotRecord; readonly atMs: number } | null> {
   if (past.newest === null || isBehind(now, past.newest.record)) return null;
-  const newest = await latestLog(snapshots, cluster);
+  const newest = await findLatestLogBase(snapshots, cluster);
   const nowMs = clock.wallTime().getTime();
   const withinMs = snapshots.config.fullIntervalMs;
   const record = newestToContinue({ ...past, newest }, now, { nowMs, withinMs });
@@ -52,15 +52,15 @@ export async function findLogToContinue(
  * may have been rolled back since, so there must be something to compare with etcd: a segment,
  * which the follower reads again, or the snapshot's hash of all keys. Returns null otherwise.
  */
-export async function latestLog(
+export async function findLatestLogBase(
   { catalogue }: StoreView,
-  { lineage, endpoint, listing, signal }: Cluster,
+  { lineage, endpoint, listing, signal }: ClusterLookup,
 ): Promise<E2dEntry | null> {
   const { entries } = listing ?? (await catalogue.list({ signal }));
-  const own = latestHistory(histories(entries).get(lineage) ?? []);
-  const records = own.map(({ record }) => record);
-  const logs = await listLatestChains(catalogue.store.objects, records, { signal });
-  const entry = own.find(({ id }) => logs.has(id)) ?? own[0];
+  const snapshotsOfLineage = latestHistory(snapshotsByLineage(entries).get(lineage) ?? []);
+  const records = snapshotsOfLineage.map(({ record }) => record);
+  const logs = await listLatestChangeLogs(catalogue.store.objects, records, { signal });
+  const entry = snapshotsOfLineage.find(({ id }) => logs.has(id)) ?? snapshotsOfLineage[0];
   if (entry === undefined || defectOf(entry) !== null) return null;
   if (entry.proof?.withoutChanges !== undefined) return null;
   if (lastRevisionIn(logs.get(entry.id) ?? []) > 0) return entry;

@@ -11,13 +11,13 @@ import { UsersWatch } from './watch-users.ts';
 /** Half the accuracy that `CommitTimes` promises. */
 const readEveryMs = 500;
 const retryMs = 5_000;
-const longestIdleMs = 60_000;
+const maxIdleRecordIntervalMs = 60_000;
 /** The pause between two idle records, as a share of the time since the last write. */
-const idleShare = 0.1;
+const idleIntervalFraction = 0.1;
 /** A stop must not wait long for a quorum that may be gone. */
-const lastReadMs = 1_000;
+const finalReadTimeoutMs = 1_000;
 
-interface CoverageParts {
+interface CoverageDeps {
   readonly endpoint: Pick<EtcdEndpoint, 'linearizableRead' | 'status' | 'usersMark'>;
   readonly clock: Clock;
   readonly delayMs: number;
@@ -29,14 +29,14 @@ interface CoverageParts {
 
 /** Reads etcd's revision alongside the watch, and records what segments cannot show. */
 export class CoverageWatch {
-  readonly #parts: CoverageParts;
+  readonly #parts: CoverageDeps;
   /** Null once users or roles have changed. */
   #users: UsersWatch | null;
   #usersSameAt: ChainPoint;
   /** The end of the change log at the last segment or idle record, and its monotonic time. */
   #covered: { readonly revision: number; readonly atMs: number };
 
-  constructor(parts: CoverageParts) {
+  constructor(parts: CoverageDeps) {
     const { endpoint, log, clock, follower } = parts;
     this.#parts = parts;
     this.#users = log.users.haveChanged ? null : new UsersWatch(endpoint, log.usersMark, clock);
@@ -62,7 +62,7 @@ export class CoverageWatch {
 
   /** Writes a last idle record, if there is quorum and every revision is stored. */
   async finish(signal: AbortSignal): Promise<void> {
-    await this.#check(true, { signal, timeoutMs: lastReadMs });
+    await this.#check(true, { signal, timeoutMs: finalReadTimeoutMs });
     await this.#parts.records.flush(signal);
   }
 
@@ -73,8 +73,11 @@ export class CoverageWatch {
     if (point.revision !== this.#covered.revision) {
       this.#covered = { revision: point.revision, atMs: nowMs };
     }
-    const grownMs = Math.min(longestIdleMs, idleShare * (this.#wallMs() - seenMs));
-    return nowMs - this.#covered.atMs >= Math.max(delayMs, grownMs);
+    const backoffMs = Math.min(
+      maxIdleRecordIntervalMs,
+      idleIntervalFraction * (this.#wallMs() - seenMs),
+    );
+    return nowMs - this.#covered.atMs >= Math.max(delayMs, backoffMs);
   }
 
   /** Returns true if it has queued an idle record. */
@@ -92,14 +95,14 @@ export class CoverageWatch {
     const users = await this.#users?.check(status, { ...options, isUrgent: isIdle });
     options.signal.throwIfAborted();
     if (users === 'same') this.#usersSameAt = point;
-    if (users === 'changed') this.#noteUsersChanged();
+    if (users === 'changed') this.#recordUsersChanged();
     if (!isIdle) return false;
     this.#covered = { revision: point.revision, atMs: clock.nowMs() };
     this.#record({ ...point, kind: 'idle', atMs });
     return true;
   }
 
-  #noteUsersChanged(): void {
+  #recordUsersChanged(): void {
     this.#users = null;
     this.#record({ ...this.#usersSameAt, kind: 'users', atMs: this.#wallMs() });
     this.#parts.onUsersChanged();

@@ -6,7 +6,7 @@ import type { RecordQueue } from './record-queue.ts';
 /** The chart may follow a new snapshot a little later, for example after a leader election. */
 const adoptWithinMs = 10_000;
 
-interface EarlyParts {
+interface EarlyChangeLogDeps {
   readonly clock: Clock;
   readonly spool: ChangeSpool;
   readonly records: RecordQueue;
@@ -17,12 +17,12 @@ interface EarlyParts {
  * uploaded. Its segments stay in the spool until it is either adopted or discarded.
  */
 export class EarlyChangeLog {
-  readonly #parts: EarlyParts;
+  readonly #parts: EarlyChangeLogDeps;
   /** Null once it is adopted or discarded. */
   #log: ChangeLog | null;
   #timer: unknown;
 
-  constructor(log: ChangeLog, parts: EarlyParts) {
+  constructor(log: ChangeLog, parts: EarlyChangeLogDeps) {
     this.#parts = parts;
     this.#log = log;
     parts.spool.hold(log.snapshotId);
@@ -33,7 +33,7 @@ export class EarlyChangeLog {
   adopt(snapshotId: string): ChangeLog | null {
     if (this.#log?.snapshotId !== snapshotId) return null;
     this.#parts.spool.release(snapshotId);
-    return this.#take();
+    return this.#detach();
   }
 
   discardUnlessAdoptedSoon(): void {
@@ -43,14 +43,14 @@ export class EarlyChangeLog {
 
   /** Does nothing if the change log has been adopted. */
   async discard(): Promise<void> {
-    const log = this.#take();
+    const log = this.#detach();
     if (log === null) return;
     await log.stop();
     this.#parts.records.discard(log.snapshotId);
     await this.#parts.spool.discard(log.snapshotId);
   }
 
-  #take(): ChangeLog | null {
+  #detach(): ChangeLog | null {
     const log = this.#log;
     this.#log = null;
     if (this.#timer !== undefined) this.#parts.clock.clearTimeout(this.#timer);

@@ -33,10 +33,10 @@ export class LeaseTimes {
     }
     return ids.size === 0
       ? []
-      : inParallel([...ids], (id) => this.#ask(id, signal), { atMost, signal });
+      : inParallel([...ids], (id) => this.#queryTtl(id, signal), { atMost, signal });
   }
 
-  async #ask(id: string, signal: AbortSignal): Promise<StoredLease> {
+  async #queryTtl(id: string, signal: AbortSignal): Promise<StoredLease> {
     const grantedSeconds = await this.#endpoint.grantedTime(id, { signal }).catch(() => undefined);
     signal.throwIfAborted();
     // If the query failed, it is retried with the lease's next event.

@@ -3,21 +3,21 @@ import type { Timers } from '../../clock/clock.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 
 /** Hashing is expensive, because it reads all keys. */
-const everyMs = 3_600_000;
+const hashIntervalMs = 3_600_000;
 const timeoutMs = 5 * 60_000;
 
 /** Periodically asks etcd to hash all keys, so that a restore test can verify the change log. */
 export class LiveHashes {
   readonly #endpoint: Pick<EtcdEndpoint, 'hashKv' | 'status'>;
   readonly #clock: Pick<Timers, 'nowMs'>;
-  #askedMs: number;
+  #requestedAtMs: number;
   #latest: LiveHash | undefined;
 
   constructor(endpoint: Pick<EtcdEndpoint, 'hashKv' | 'status'>, clock: Pick<Timers, 'nowMs'>) {
     this.#endpoint = endpoint;
     this.#clock = clock;
     // A full snapshot has just been taken, and it usually has its own hash.
-    this.#askedMs = clock.nowMs();
+    this.#requestedAtMs = clock.nowMs();
   }
 
   /**
@@ -25,8 +25,8 @@ export class LiveHashes {
    */
   ask(revision: number, signal: AbortSignal): void {
     const nowMs = this.#clock.nowMs();
-    if (signal.aborted || nowMs - this.#askedMs < everyMs) return;
-    this.#askedMs = nowMs;
+    if (signal.aborted || nowMs - this.#requestedAtMs < hashIntervalMs) return;
+    this.#requestedAtMs = nowMs;
     this.#read(revision, signal).catch(() => {
       // A restore test then uses the hash from an hour earlier or later.
     });

@@ -1,16 +1,16 @@
 import type { ChainPoint } from '../../../machines/backup/chain.ts';
-import { histories } from '../../../machines/backup/snapshot-order.ts';
+import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
-import { listChainFolders } from '../chain/chain-folders.ts';
-import { type ChainStart, RunningHash } from '../chain/running-hash.ts';
-import { lineageFolder, listChain } from '../chain/stored-chain.ts';
+import { listChangeLogs } from '../chain/chain-folders.ts';
+import { type ChangeLogBase, RunningHash } from '../chain/running-hash.ts';
+import { lineageDirectory, listChangeLog } from '../chain/stored-chain.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
-import { ChainEnd, ChainSuperseded } from './chain-end.ts';
+import { ChangeLogEndedError, ChangeLogSupersededError } from './chain-end.ts';
 import type { SegmentFiles } from './segment-files.ts';
-import { baseIn } from './watch-chain.ts';
+import { requireBaseSnapshot } from './watch-chain.ts';
 
 /**
  * The last complete segment. The follower reads it from etcd again after a restart or a takeover,
@@ -24,15 +24,15 @@ export interface Anchor {
 }
 
 /** A snapshot whose revision is fixed. Its upload may still be under way. */
-export interface BegunSnapshot {
-  readonly start: ChainStart;
+export interface StartedSnapshot {
+  readonly start: ChangeLogBase;
   readonly key: SnapshotKey | null;
   readonly usersMark: string | undefined;
   readonly takenAtMs: number;
 }
 
 /** Where a node starts or continues a change log. */
-export interface LogStart extends Omit<BegunSnapshot, 'takenAtMs'> {
+export interface LogStart extends Omit<StartedSnapshot, 'takenAtMs'> {
   readonly anchor: Anchor;
   /** The last time at which the cluster is known to have had no later revision than the anchor. */
   readonly coveredMs: number;
@@ -40,7 +40,7 @@ export interface LogStart extends Omit<BegunSnapshot, 'takenAtMs'> {
   readonly storedBytes: number;
 }
 
-export function startOfEmptyLog({ takenAtMs, ...snapshot }: BegunSnapshot): LogStart {
+export function startOfEmptyLog({ takenAtMs, ...snapshot }: StartedSnapshot): LogStart {
   const { revision, digest, point } = RunningHash.from(snapshot.start, snapshot.key);
   return {
     ...snapshot,
@@ -51,7 +51,7 @@ export function startOfEmptyLog({ takenAtMs, ...snapshot }: BegunSnapshot): LogS
   };
 }
 
-/** Finds the end of a stored change log. Throws `ChainEnd` if it cannot be continued. */
+/** Finds the end of a stored change log. Throws `ChangeLogEndedError` if it cannot be continued. */
 export async function findLogStart(
   { catalogue, keys }: StoreView,
   snapshotId: string,
@@ -59,17 +59,20 @@ export async function findLogStart(
 ): Promise<LogStart> {
   const { objects } = catalogue.store;
   const listing = await catalogue.list({ signal });
-  const record = baseIn(listing, snapshotId);
+  const record = requireBaseSnapshot(listing, snapshotId);
   if (await hasNewerLog(record, { listing, objects, signal })) {
-    throw new ChainSuperseded('a newer snapshot has a change log');
+    throw new ChangeLogSupersededError('a newer snapshot has a change log');
   }
-  const chain = await listChain(objects, record, { keys, signal });
+  const chain = await listChangeLog(objects, record, { keys, signal });
   if (chain.breaks.some(({ kind }) => kind === 'forked')) {
-    throw new ChainEnd('the backup store has two different histories', chain.end.revision);
+    throw new ChangeLogEndedError(
+      'the backup store has two different histories',
+      chain.end.revision,
+    );
   }
   // Refilling a gap from etcd would leave the later segments looking like another history.
   if (chain.breaks.length > 0)
-    throw new ChainEnd('a segment is missing from the backup store', chain.end.revision);
+    throw new ChangeLogEndedError('a segment is missing from the backup store', chain.end.revision);
   const { start, key, end, coverage, storedBytes } = chain;
   const { usersMark, takenAt } = record;
   const empty = startOfEmptyLog({ start, key, usersMark, takenAtMs: Date.parse(takenAt) });
@@ -95,11 +98,11 @@ async function hasNewerLog(
   { id, lineage }: SnapshotRecord,
   { listing, objects, signal }: Bounds & { listing: Listing; objects: ObjectStore },
 ): Promise<boolean> {
-  const ids = (histories(listing.entries).get(lineage) ?? []).map((entry) => entry.id);
+  const ids = (snapshotsByLineage(listing.entries).get(lineage) ?? []).map((entry) => entry.id);
   const newer = ids.slice(0, Math.max(0, ids.indexOf(id)));
   if (newer.length === 0) return false;
   // "~" sorts after every name in the snapshot's own directory.
-  const after = `${lineageFolder(lineage)}${id}/~`;
-  const logs = await listChainFolders(objects, lineage, { signal, after });
+  const after = `${lineageDirectory(lineage)}${id}/~`;
+  const logs = await listChangeLogs(objects, lineage, { signal, after });
   return newer.some((one) => logs.has(one));
 }

@@ -22,9 +22,9 @@ export async function requireUncompacted(
   const isReadable = (at: number) =>
     endpoint.serializableRead({ revision: at, signal, timeoutMs }).then(
       () => true,
-      (problem: unknown) => {
-        if (problem instanceof EtcdFault && problem.code === 'compacted') return false;
-        throw problem;
+      (error: unknown) => {
+        if (error instanceof EtcdFault && error.code === 'compacted') return false;
+        throw error;
       },
     );
   if (await isReadable(revision - 1)) return;

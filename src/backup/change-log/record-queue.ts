@@ -1,29 +1,29 @@
 import type { CoverageRecord } from '../../../machines/backup/coverage-records.ts';
-import type { ChainStart } from '../chain/running-hash.ts';
+import type { ChangeLogBase } from '../chain/running-hash.ts';
 import { coverageRecordKey } from '../chain/stored-chain.ts';
 import type { ObjectStore } from '../store/object-store.ts';
 import { textBody } from '../store/source.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';
 
-interface QueueParts {
+interface QueueDeps {
   readonly objects: () => Promise<ObjectStore>;
   /** Tells whether this snapshot is still being uploaded. */
   readonly isHeld: (snapshotId: string) => boolean;
   readonly onStored: (sizeBytes: number) => void;
 }
 
-interface Queued {
-  readonly start: ChainStart;
+interface QueuedRecord {
+  readonly start: ChangeLogBase;
   readonly record: CoverageRecord;
 }
 
 /** Writes coverage records to the backup store, in order. */
 export class RecordQueue {
-  readonly #parts: QueueParts;
-  #queued: readonly Queued[] = [];
+  readonly #parts: QueueDeps;
+  #queued: readonly QueuedRecord[] = [];
   #flushing: Promise<void> | null = null;
 
-  constructor(parts: QueueParts) {
+  constructor(parts: QueueDeps) {
     this.#parts = parts;
   }
 
@@ -33,7 +33,7 @@ export class RecordQueue {
   }
 
   /** A new record replaces a waiting `idle` record, so an outage does not make the queue grow. */
-  add(start: ChainStart, record: CoverageRecord): void {
+  add(start: ChangeLogBase, record: CoverageRecord): void {
     this.#queued = [...this.#queued.filter((one) => one.record.kind !== 'idle'), { start, record }];
   }
 
@@ -68,8 +68,8 @@ export class RecordQueue {
       if (next === undefined) return;
       const body = `${next.record.kind}\n`;
       const key = coverageRecordKey(next.start, next.record);
-      await (await objects()).create(key, textBody(body), { signal }).catch((problem: unknown) => {
-        if (!isAlreadyExistsError(problem)) throw problem;
+      await (await objects()).create(key, textBody(body), { signal }).catch((error: unknown) => {
+        if (!isAlreadyExistsError(error)) throw error;
       });
       this.#queued = this.#queued.filter((one) => one !== next);
       onStored(body.length);

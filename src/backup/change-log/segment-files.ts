@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { neededFreeBytes } from '../../../machines/defrag/disk-space.ts';
 import { freeBytesIn } from '../../preflight/free-space.ts';
 import { pointBefore } from '../chain/read-chain.ts';
-import type { ChainStart, RunningHash } from '../chain/running-hash.ts';
+import type { ChangeLogBase, RunningHash } from '../chain/running-hash.ts';
 import { SegmentWriter } from '../chain/segment-writer.ts';
 import { storeSegment, type WrittenSegment } from '../chain/store-segment.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
@@ -15,7 +15,7 @@ export interface SegmentFiles {
   /** Removes the files left by a previous run. */
   clear(): Promise<void>;
   /** Starts the segment that follows `hash`. Every added event updates `hash`. */
-  begin(start: ChainStart, hash: RunningHash): Promise<OpenFile>;
+  begin(start: ChangeLogBase, hash: RunningHash): Promise<OpenFile>;
   store(objects: ObjectStore, segment: WrittenSegment, bounds: Bounds): Promise<void>;
   remove(path: string): Promise<void>;
   /** Tells whether disk space was low when the latest segment began. */
@@ -24,21 +24,21 @@ export interface SegmentFiles {
 }
 
 export function segmentFilesIn(stateDir: string): SegmentFiles {
-  const folder = join(stateDir, 'changes');
+  const directory = join(stateDir, 'changes');
   let count = 0;
   let isDiskLow = false;
   return {
     isDiskLow: () => isDiskLow,
-    clear: () => rm(folder, { recursive: true, force: true }),
+    clear: () => rm(directory, { recursive: true, force: true }),
     async begin(start, hash) {
       // Do not create the parent: a missing state dir may mean an unmounted disk.
-      await mkdir(folder, { mode: 0o700 }).catch((problem: NodeJS.ErrnoException) => {
-        if (problem.code !== 'EEXIST') throw problem;
+      await mkdir(directory, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'EEXIST') throw error;
       });
-      const freeBytes = await freeBytesIn(folder).catch(() => null);
+      const freeBytes = await freeBytesIn(directory).catch(() => null);
       isDiskLow = freeBytes !== null && freeBytes < neededFreeBytes(0);
       count += 1;
-      return SegmentWriter.create(join(folder, `${count}.gz`), start, hash);
+      return SegmentWriter.create(join(directory, `${count}.gz`), start, hash);
     },
     store: storeSegment,
     remove: (path) => rm(path, { force: true }),

@@ -4,15 +4,15 @@ import type { Timers } from '../../clock/clock.ts';
 const hourMs = 3_600_000;
 const monthMs = 30 * 24 * hourMs;
 /** A shorter window would extrapolate one segment to thousands. */
-const leastMs = 60_000;
+const minWindowMs = 60_000;
 /** Larger objects are uploaded to S3 in parts, with one request per part. */
 const partBytes = 5 * 1024 * 1024;
 
 /** Tracks billable requests and bytes, to estimate a month's usage at the current rate. */
-export class StoreUse {
+export class StoreUsageMeter {
   readonly #clock: Pick<Timers, 'nowMs'>;
   readonly #sinceMs: number;
-  #latest: readonly { readonly atMs: number; readonly bytes: number }[] = [];
+  #samples: readonly { readonly atMs: number; readonly bytes: number }[] = [];
 
   constructor(clock: Pick<Timers, 'nowMs'>) {
     this.#clock = clock;
@@ -21,13 +21,13 @@ export class StoreUse {
 
   note(bytes: number): void {
     const atMs = this.#clock.nowMs();
-    this.#latest = [...this.#latest.filter((one) => atMs - one.atMs < hourMs), { atMs, bytes }];
+    this.#samples = [...this.#samples.filter((one) => atMs - one.atMs < hourMs), { atMs, bytes }];
   }
 
   monthly(): ChangesReport['monthly'] {
     const nowMs = this.#clock.nowMs();
-    const spanMs = Math.min(hourMs, Math.max(leastMs, nowMs - this.#sinceMs));
-    const counted = this.#latest.filter(({ atMs }) => nowMs - atMs < hourMs);
+    const spanMs = Math.min(hourMs, Math.max(minWindowMs, nowMs - this.#sinceMs));
+    const counted = this.#samples.filter(({ atMs }) => nowMs - atMs < hourMs);
     const perMonth = (count: number) => Math.round((count * monthMs) / spanMs);
     return {
       requests: perMonth(counted.reduce((sum, { bytes }) => sum + requestsFor(bytes), 0)),

@@ -8,11 +8,11 @@ const metaBytes = 64;
 const pageSizes: readonly number[] = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
 
 /** The number of bytes at the start of a file that `hasBoltHeader` needs. */
-export const boltStartBytes = 28;
+export const boltHeaderBytes = 28;
 
 /** Tells whether a file that begins with these bytes can be a bbolt database. */
 export function hasBoltHeader(start: Uint8Array): boolean {
-  if (start.length < boltStartBytes) return false;
+  if (start.length < boltHeaderBytes) return false;
   const view = new DataView(start.buffer, start.byteOffset + pageHeaderBytes);
   const pageSize = view.getUint32(8, true);
   return (
@@ -26,13 +26,13 @@ export function hasBoltHeader(start: Uint8Array): boolean {
  * Returns the size that a complete bbolt database must have, according to its latest valid meta
  * page. Returns null if there is no valid meta page.
  */
-export async function boltBytes(file: FileHandle): Promise<number | null> {
-  const first = await pageStart(file, 0);
+export async function expectedDatabaseBytes(file: FileHandle): Promise<number | null> {
+  const first = await readPageStart(file, 0);
   if (!hasBoltHeader(first)) return null;
   const pageSize = first.readUInt32LE(pageHeaderBytes + 8);
-  const metas = [first, await pageStart(file, pageSize)].map(readMeta);
-  const sound = metas.filter((meta) => meta !== null);
-  const latest = sound.sort((a, b) => (a.transaction < b.transaction ? 1 : -1))[0];
+  const metas = [first, await readPageStart(file, pageSize)].map(readMeta);
+  const validMetas = metas.filter((meta) => meta !== null);
+  const latest = validMetas.sort((a, b) => (a.transaction < b.transaction ? 1 : -1))[0];
   return latest === undefined ? null : Number(latest.pages) * pageSize;
 }
 
@@ -49,7 +49,7 @@ function readMeta(start: Buffer): Meta | null {
   return { pages: meta.readBigUInt64LE(40), transaction: meta.readBigUInt64LE(48) };
 }
 
-async function pageStart(file: FileHandle, position: number): Promise<Buffer> {
+async function readPageStart(file: FileHandle, position: number): Promise<Buffer> {
   const start = Buffer.alloc(pageHeaderBytes + metaBytes);
   const { bytesRead } = await file.read(start, 0, start.length, position);
   return start.subarray(0, bytesRead);

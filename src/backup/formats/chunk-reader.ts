@@ -1,14 +1,14 @@
-import { corrupt } from './format-errors.ts';
+import { corruptError } from './format-errors.ts';
 
 /** Whether bytes after the end of a layer are an error, or are read and discarded. */
 export type TrailingBytes = 'refuse' | 'ignore';
 
-const nothing = new Uint8Array(0);
+const emptyChunk = new Uint8Array(0);
 
 /** Reads exact byte counts, or whole chunks, from a stream of chunks. */
 export class ChunkReader {
   readonly #source: AsyncIterator<Uint8Array>;
-  #held: Uint8Array = nothing;
+  #buffered: Uint8Array = emptyChunk;
   #ended = false;
 
   constructor(chunks: AsyncIterable<Uint8Array>) {
@@ -17,9 +17,9 @@ export class ChunkReader {
 
   /** The next chunk, never an empty one; null at the end. */
   async next(): Promise<Uint8Array | null> {
-    const held = this.#held;
-    this.#held = nothing;
-    if (held.length > 0) return held;
+    const buffered = this.#buffered;
+    this.#buffered = emptyChunk;
+    if (buffered.length > 0) return buffered;
     while (!this.#ended) {
       const { done, value } = await this.#source.next();
       if (done === true) this.#ended = true;
@@ -30,12 +30,12 @@ export class ChunkReader {
 
   /** Puts back a chunk that `next` returned, or the last part of it. */
   putBack(chunk: Uint8Array): void {
-    this.#held = this.#held.length === 0 ? chunk : Buffer.concat([chunk, this.#held]);
+    this.#buffered = this.#buffered.length === 0 ? chunk : Buffer.concat([chunk, this.#buffered]);
   }
 
   /** Returns the next `count` bytes without consuming them; fewer only at the end. */
   async peek(count: number): Promise<Uint8Array> {
-    const chunk = (await this.next()) ?? nothing;
+    const chunk = (await this.next()) ?? emptyChunk;
     this.putBack(chunk);
     // Putting back only a part would copy the rest of the chunk.
     if (chunk.length >= count) return chunk.subarray(0, count);
@@ -55,7 +55,7 @@ export class ChunkReader {
   /** Returns the next `count` bytes. Throws `E2D_SNAPSHOT_CORRUPT` if the stream ends first. */
   async exactly(count: number, what: string): Promise<Uint8Array> {
     const bytes = await this.take(count);
-    if (bytes.length < count) throw corrupt(`it is truncated in ${what}`);
+    if (bytes.length < count) throw corruptError(`it is truncated in ${what}`);
     return bytes;
   }
 
@@ -65,18 +65,18 @@ export class ChunkReader {
    */
   async finish(trailing: TrailingBytes, layer: string): Promise<void> {
     for await (const _ of this.rest()) {
-      if (trailing === 'refuse') throw corrupt(`it has extra bytes after ${layer}`);
+      if (trailing === 'refuse') throw corruptError(`it has extra bytes after ${layer}`);
     }
   }
 
   /** Yields the next `limit` bytes as chunks; fewer only at the end. */
   async *upTo(limit: number): AsyncGenerator<Uint8Array> {
-    for (let left = limit; left > 0; ) {
+    for (let remaining = limit; remaining > 0; ) {
       const chunk = await this.next();
       if (chunk === null) return;
-      if (chunk.length > left) this.putBack(chunk.subarray(left));
-      const part = chunk.subarray(0, left);
-      left -= part.length;
+      if (chunk.length > remaining) this.putBack(chunk.subarray(remaining));
+      const part = chunk.subarray(0, remaining);
+      remaining -= part.length;
       yield part;
     }
   }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { boltStartBytes, hasBoltHeader } from './bolt.ts';
-import { corrupt, empty } from './format-errors.ts';
+import { boltHeaderBytes, hasBoltHeader } from './bolt.ts';
+import { corruptError, emptySnapshotError } from './format-errors.ts';
 
 /**
  * etcd appends the SHA-256 of its database to a snapshot. The size of a database is a multiple of
@@ -34,13 +34,13 @@ export class ContentCheck {
 
   /** Adds a chunk. Throws `E2D_SNAPSHOT_CORRUPT` as soon as the content cannot be a database. */
   add(chunk: Uint8Array): void {
-    if (this.#start.length < boltStartBytes) this.#addStart(chunk);
+    if (this.#start.length < boltHeaderBytes) this.#addStart(chunk);
     this.#bytes += chunk.length;
     if (chunk.length < trailerBytes) {
       const joined = Buffer.concat([this.#tail, chunk]);
-      const known = Math.max(0, joined.length - trailerBytes);
-      this.#hash.update(joined.subarray(0, known));
-      this.#tail = joined.subarray(known);
+      const hashableBytes = Math.max(0, joined.length - trailerBytes);
+      this.#hash.update(joined.subarray(0, hashableBytes));
+      this.#tail = joined.subarray(hashableBytes);
       return;
     }
     this.#hash.update(this.#tail);
@@ -53,24 +53,25 @@ export class ContentCheck {
    * is truncated or does not match its trailer.
    */
   finish(): ContentSummary {
-    if (this.#bytes === 0) throw empty();
-    if (this.#start.length < boltStartBytes) throw corrupt(`it has only ${this.#bytes} bytes`);
-    const behind = this.#bytes % sectorBytes;
-    if (behind !== 0 && behind !== trailerBytes) {
-      throw corrupt(`it is truncated (${this.#bytes} bytes is not a valid database size)`);
+    if (this.#bytes === 0) throw emptySnapshotError();
+    if (this.#start.length < boltHeaderBytes)
+      throw corruptError(`it has only ${this.#bytes} bytes`);
+    const remainder = this.#bytes % sectorBytes;
+    if (remainder !== 0 && remainder !== trailerBytes) {
+      throw corruptError(`it is truncated (${this.#bytes} bytes is not a valid database size)`);
     }
-    const hasTrailer = behind === trailerBytes;
+    const hasTrailer = remainder === trailerBytes;
     if (hasTrailer && !this.#hash.copy().digest().equals(this.#tail)) {
-      throw corrupt('its database does not match the SHA-256 that etcd appended');
+      throw corruptError('its database does not match the SHA-256 that etcd appended');
     }
     const contentSha256 = this.#hash.update(this.#tail).digest('hex');
     return { contentBytes: this.#bytes, contentSha256, hasTrailer };
   }
 
   #addStart(chunk: Uint8Array): void {
-    const missing = boltStartBytes - this.#start.length;
+    const missing = boltHeaderBytes - this.#start.length;
     this.#start = Buffer.concat([this.#start, chunk.subarray(0, missing)]);
-    if (this.#start.length < boltStartBytes || hasBoltHeader(this.#start)) return;
-    throw corrupt('it is not an etcd database');
+    if (this.#start.length < boltHeaderBytes || hasBoltHeader(this.#start)) return;
+    throw corruptError('it is not an etcd database');
   }
 }

@@ -6,15 +6,16 @@ import {
   timingSafeEqual,
 } from 'node:crypto';
 import { ChunkReader, type TrailingBytes } from './chunk-reader.ts';
-import { corrupt } from './format-errors.ts';
+import { corruptError } from './format-errors.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
 export const encryptionMagic: Uint8Array = Buffer.from('ENCRYPTED:');
 const ivBytes = 16;
 const tagBytes = 32;
-const longestVarint = 10;
+const maxVarintBytes = 10;
 /** The maximum combined size of the header, length, IV and tag. */
-export const longestOverhead: number = encryptionMagic.length + longestVarint + ivBytes + tagBytes;
+export const maxOverheadBytes: number =
+  encryptionMagic.length + maxVarintBytes + ivBytes + tagBytes;
 const previewBytes = 64;
 
 export interface EncryptOptions {
@@ -37,14 +38,16 @@ export async function* encrypt(
   const cipher = createCipheriv('aes-256-ctr', key.bytes, iv);
   const mac = createHmac('sha512-256', key.bytes);
   yield Buffer.concat([encryptionMagic, encodeVarint(plainBytes), iv]);
-  let done = 0;
+  let doneBytes = 0;
   for await (const chunk of chunks) {
-    done += chunk.length;
-    if (done > plainBytes) throw corrupt(`it is longer than the expected ${plainBytes} bytes`);
+    doneBytes += chunk.length;
+    if (doneBytes > plainBytes)
+      throw corruptError(`it is longer than the expected ${plainBytes} bytes`);
     mac.update(chunk);
     yield cipher.update(chunk);
   }
-  if (done < plainBytes) throw corrupt(`it ended after ${done} of ${plainBytes} bytes`);
+  if (doneBytes < plainBytes)
+    throw corruptError(`it ended after ${doneBytes} of ${plainBytes} bytes`);
   yield mac.digest();
 }
 
@@ -76,16 +79,17 @@ export async function* decrypt(
     );
     const cipher = createDecipheriv('aes-256-ctr', key.bytes, iv);
     const mac = createHmac('sha512-256', key.bytes);
-    let left = plainBytes;
+    let remainingBytes = plainBytes;
     for await (const chunk of reader.upTo(plainBytes)) {
       const plain = cipher.update(chunk);
       mac.update(plain);
-      left -= plain.length;
+      remainingBytes -= plain.length;
       yield plain;
     }
-    if (left > 0) throw corrupt(`the last ${left} bytes of its encrypted data are missing`);
+    if (remainingBytes > 0)
+      throw corruptError(`the last ${remainingBytes} bytes of its encrypted data are missing`);
     const tag = await reader.exactly(tagBytes, 'its authentication code');
-    if (!timingSafeEqual(tag, mac.digest())) throw corrupt('its authentication code is wrong');
+    if (!timingSafeEqual(tag, mac.digest())) throw corruptError('its authentication code is wrong');
     await reader.finish(trailing, 'its encrypted data');
   } finally {
     await reader.close();
@@ -95,12 +99,12 @@ export async function* decrypt(
 async function readHeader(reader: ChunkReader, maxPlainBytes: number): Promise<number> {
   const magic = await reader.exactly(encryptionMagic.length, 'its header');
   if (!encryptionMagic.every((byte, at) => magic[at] === byte)) {
-    throw corrupt('its encrypted data lacks the header "ENCRYPTED:"');
+    throw corruptError('its encrypted data lacks the header "ENCRYPTED:"');
   }
   const plainBytes = await readVarint(reader);
-  if (plainBytes < 0n) throw corrupt('its length field is negative');
+  if (plainBytes < 0n) throw corruptError('its length field is negative');
   if (plainBytes > maxPlainBytes) {
-    throw corrupt(`its length of ${plainBytes} bytes exceeds the limit of ${maxPlainBytes}`);
+    throw corruptError(`its length of ${plainBytes} bytes exceeds the limit of ${maxPlainBytes}`);
   }
   return Number(plainBytes);
 }
@@ -116,10 +120,10 @@ function encodeVarint(value: number): Uint8Array {
 
 async function readVarint(reader: ChunkReader): Promise<bigint> {
   let bits = 0n;
-  for (let at = 0; at < longestVarint; at += 1) {
+  for (let at = 0; at < maxVarintBytes; at += 1) {
     const [byte = 0] = await reader.exactly(1, 'its length field');
     bits |= BigInt(byte & 0x7f) << BigInt(7 * at);
     if (byte < 0x80) return (bits >> 1n) ^ -(bits & 1n);
   }
-  throw corrupt('its length field is invalid');
+  throw corruptError('its length field is invalid');
 }

@@ -1,8 +1,8 @@
 import { E2dError } from '../../errors/e2d-error.ts';
 
 /** Creates the error for corrupt stored data. `what` completes the message after a colon. */
-export function corrupt(what: string, cause?: unknown): E2dError {
-  return new E2dError(`The snapshot is damaged: ${what}.`, {
+export function corruptError(reason: string, cause?: unknown): E2dError {
+  return new E2dError(`The snapshot is damaged: ${reason}.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',
     remedy: 'Use another snapshot. Run "e2d snapshot list" to see them, newest first.',
     cause,
@@ -18,7 +18,7 @@ export function snapshotKeyError(message: string): E2dError {
   });
 }
 
-export function empty(): E2dError {
+export function emptySnapshotError(): E2dError {
   return new E2dError('The snapshot is empty: it contains no database.', {
     code: 'E2D_SNAPSHOT_EMPTY',
     remedy: 'Use another snapshot. Run "e2d snapshot list" to see them, newest first.',

@@ -1,11 +1,11 @@
 import { crc32 } from 'node:zlib';
 import { ChunkReader, type TrailingBytes } from './chunk-reader.ts';
-import { corrupt } from './format-errors.ts';
+import { corruptError } from './format-errors.ts';
 import { inflate } from './inflate.ts';
 
 export const gzipMagic: Uint8Array = Uint8Array.of(0x1f, 0x8b);
 const header = 'its gzip header';
-const longestName = 4096;
+const maxHeaderTextBytes = 4096;
 const flags = { headerChecksum: 2, extra: 4, name: 8, comment: 16 };
 
 export interface GunzipOptions {
@@ -34,8 +34,8 @@ export async function* gunzip(
     }
     const trailer = Buffer.from(await reader.exactly(8, 'its gzip checksum'));
     if (!isHashed && trailer.readUInt32LE(0) !== checksum)
-      throw corrupt('its gzip checksum is wrong');
-    if (trailer.readUInt32LE(4) !== total % 2 ** 32) throw corrupt('its gzip length is wrong');
+      throw corruptError('its gzip checksum is wrong');
+    if (trailer.readUInt32LE(4) !== total % 2 ** 32) throw corruptError('its gzip length is wrong');
     await reader.finish(trailing, 'its gzip stream');
   } finally {
     await reader.close();
@@ -45,7 +45,7 @@ export async function* gunzip(
 async function skipHeader(reader: ChunkReader): Promise<void> {
   const [first, second, method, flag = 0] = await reader.exactly(10, header);
   if (first !== gzipMagic[0] || second !== gzipMagic[1] || method !== 8 || flag > 31) {
-    throw corrupt('it is not in gzip format');
+    throw corruptError('it is not in gzip format');
   }
   if ((flag & flags.extra) !== 0) {
     const length = Buffer.from(await reader.exactly(2, header)).readUInt16LE();
@@ -57,9 +57,9 @@ async function skipHeader(reader: ChunkReader): Promise<void> {
 }
 
 async function skipText(reader: ChunkReader): Promise<void> {
-  for (let length = 0; length < longestName; length += 1) {
+  for (let length = 0; length < maxHeaderTextBytes; length += 1) {
     const [byte] = await reader.exactly(1, header);
     if (byte === 0) return;
   }
-  throw corrupt('its gzip header is too long');
+  throw corruptError('its gzip header is too long');
 }

@@ -12,12 +12,12 @@ const blockHeaderBytes = 5;
 
 export async function* gzip(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const compressor = createGzip({ level, chunkSize });
-  const fed = pipeline(Readable.from(chunks), compressor);
+  const piping = pipeline(Readable.from(chunks), compressor);
   // The pipeline forwards errors to the compressor, so they are thrown when it is read.
-  const settled = fed.catch(() => undefined);
+  const settled = piping.catch(() => undefined);
   try {
     yield* compressor;
-    await fed;
+    await piping;
   } finally {
     compressor.destroy();
     await settled;
@@ -33,7 +33,7 @@ export async function* gzipStored(chunks: AsyncIterable<Uint8Array>): AsyncGener
   let checksum = 0;
   let total = 0;
   let blocks = new StoredBlocks();
-  let others = new StoredBlocks();
+  let spareBlocks = new StoredBlocks();
   yield storedHeader;
   for await (const chunk of chunks) {
     checksum = crc32(chunk, checksum);
@@ -42,7 +42,7 @@ export async function* gzipStored(chunks: AsyncIterable<Uint8Array>): AsyncGener
       at += blocks.add(chunk, at);
       if (!blocks.isFull) continue;
       yield blocks.take();
-      [blocks, others] = [others, blocks];
+      [blocks, spareBlocks] = [spareBlocks, blocks];
     }
   }
   if (!blocks.isEmpty) yield blocks.take();

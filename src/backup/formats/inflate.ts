@@ -1,6 +1,6 @@
 import { createInflateRaw, type InflateRaw } from 'node:zlib';
 import type { ChunkReader } from './chunk-reader.ts';
-import { corrupt } from './format-errors.ts';
+import { corruptError } from './format-errors.ts';
 
 const chunkSize = 256 * 1024;
 /** The maximum distance of a back-reference in a deflate stream. */
@@ -16,14 +16,14 @@ export async function* inflate(reader: ChunkReader): AsyncGenerator<Uint8Array> 
     const block = storedBlock(await reader.peek(5));
     if (block === null) return yield* inflateBlocks(reader, window);
     await reader.take(5);
-    let left = block.length;
-    for await (const part of reader.upTo(left)) {
-      left -= part.length;
+    let remainingBytes = block.length;
+    for await (const part of reader.upTo(remainingBytes)) {
+      remainingBytes -= part.length;
       const joined = part.length < windowBytes ? Buffer.concat([window, part]) : part;
       window = joined.subarray(-windowBytes);
       yield part;
     }
-    if (left > 0) throw corrupt('its gzip stream is truncated');
+    if (remainingBytes > 0) throw corruptError('its gzip stream is truncated');
     if (block.isLast) return;
   }
 }
@@ -51,7 +51,7 @@ async function* inflateBlocks(
   try {
     for await (const chunk of inflater) yield chunk;
   } catch (error) {
-    throw feeder.failure ?? corrupt('its gzip stream cannot be read', error);
+    throw feeder.failure ?? corruptError('its gzip stream cannot be read', error);
   } finally {
     inflater.destroy();
     await feeding;
@@ -67,7 +67,7 @@ class Feeder {
   readonly #inflater: InflateRaw;
   /** The latest chunks given to the inflater; it may not have used all of them. */
   #unused: Uint8Array[] = [];
-  #fed = 0;
+  #writtenBytes = 0;
   /** The error that ended the reading of the source; null when there was none. */
   failure: Error | null = null;
 
@@ -94,9 +94,9 @@ class Feeder {
 
   /** Resolves when the chunk has been consumed, or when the inflater has finished. */
   #write(chunk: Uint8Array): Promise<void> {
-    if (this.#fed === this.#inflater.bytesWritten) this.#unused = [];
+    if (this.#writtenBytes === this.#inflater.bytesWritten) this.#unused = [];
     this.#unused.push(chunk);
-    this.#fed += chunk.length;
+    this.#writtenBytes += chunk.length;
     return new Promise((resolve) => {
       const done = () => {
         this.#inflater.off('end', done).off('close', done);
@@ -109,7 +109,7 @@ class Feeder {
 
   /** Returns the bytes after the deflate stream to the reader. Call it after the stream ends. */
   giveBack(): void {
-    const count = this.#fed - this.#inflater.bytesWritten;
+    const count = this.#writtenBytes - this.#inflater.bytesWritten;
     if (count > 0) this.#reader.putBack(Buffer.concat(this.#unused).subarray(-count));
   }
 }

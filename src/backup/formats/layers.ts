@@ -1,6 +1,6 @@
 import { ChunkReader, type TrailingBytes } from './chunk-reader.ts';
-import { decrypt, encryptionMagic, longestOverhead } from './encryption.ts';
-import { corrupt, empty, snapshotKeyError } from './format-errors.ts';
+import { decrypt, encryptionMagic, maxOverheadBytes } from './encryption.ts';
+import { corruptError, emptySnapshotError, snapshotKeyError } from './format-errors.ts';
 import { type GunzipOptions, gunzip, gzipMagic } from './gunzip.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
@@ -39,7 +39,7 @@ export class Layers {
 
   async *open(stored: ChunkReader): AsyncGenerator<Uint8Array> {
     if (!(await beginsWith(stored, gzipMagic))) return yield* this.#decrypted(stored);
-    const unzipped = atMost(gunzip(stored.rest(), this.#options), this.maxContentBytes);
+    const unzipped = limitSize(gunzip(stored.rest(), this.#options), this.maxContentBytes);
     yield* this.#decrypted(new ChunkReader(unzipped));
   }
 
@@ -50,7 +50,7 @@ export class Layers {
       maxPlainBytes: this.maxContentBytes,
       trailing,
       pickKey: (plainBytes, preview) => {
-        if (plainBytes === 0) throw empty();
+        if (plainBytes === 0) throw emptySnapshotError();
         this.key = pickKey(this.#options, preview);
         return this.key;
       },
@@ -64,15 +64,15 @@ function pickKey(
 ): SnapshotKey {
   if (keys.length === 0)
     throw snapshotKeyError('The snapshot is encrypted, but no key was provided.');
-  const fitting = keys.find((key) => fits(preview(key)));
-  if (fitting !== undefined) return fitting;
+  const matchingKey = keys.find((key) => fits(preview(key)));
+  if (matchingKey !== undefined) return matchingKey;
   const names = keys.map(({ id }) => id).join(', ');
   if (keys.some(({ id }) => id === expectedKeyId)) {
-    throw corrupt(`its first bytes cannot be decrypted with its own key ${expectedKeyId}`);
+    throw corruptError(`its first bytes cannot be decrypted with its own key ${expectedKeyId}`);
   }
-  const meant = typeof expectedKeyId === 'string' ? ` with key ${expectedKeyId}` : '';
+  const keyClause = typeof expectedKeyId === 'string' ? ` with key ${expectedKeyId}` : '';
   throw snapshotKeyError(
-    `The snapshot is encrypted${meant}. None of the provided keys (${names}) decrypts it, or ` +
+    `The snapshot is encrypted${keyClause}. None of the provided keys (${names}) decrypts it, or ` +
       'its first bytes are damaged.',
   );
 }
@@ -86,18 +86,18 @@ export async function beginsWith(reader: ChunkReader, magic: Uint8Array): Promis
  * Passes `chunks` through, and throws if they exceed the limit. A small gzip stream can expand to
  * enough zeros to fill the disk.
  */
-async function* atMost(
+async function* limitSize(
   chunks: AsyncIterable<Uint8Array>,
   maxContentBytes: number,
 ): AsyncGenerator<Uint8Array> {
   let total = 0;
   for await (const chunk of chunks) {
     total += chunk.length;
-    if (total > maxContentBytes + longestOverhead) throw tooBig(maxContentBytes);
+    if (total > maxContentBytes + maxOverheadBytes) throw tooLargeError(maxContentBytes);
     yield chunk;
   }
 }
 
-export function tooBig(maxContentBytes: number): Error {
-  return corrupt(`it exceeds the limit of ${maxContentBytes} bytes`);
+export function tooLargeError(maxContentBytes: number): Error {
+  return corruptError(`it exceeds the limit of ${maxContentBytes} bytes`);
 }

@@ -1,8 +1,8 @@
 import { ContentCheck, type ContentSummary } from './content-check.ts';
 import { encrypt } from './encryption.ts';
-import { corrupt } from './format-errors.ts';
+import { corruptError } from './format-errors.ts';
 import { gzip, gzipStored } from './gzip.ts';
-import { PassingBytes } from './passing-bytes.ts';
+import { ByteCounter } from './passing-bytes.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
 export interface PackOptions {
@@ -40,7 +40,7 @@ export function packSnapshot(
 ): PackedSnapshot {
   const { key } = options;
   const compression = key === null ? options.compression : 'none';
-  const passed = new PassingBytes();
+  const counter = new ByteCounter();
   let summary: PackSummary | null = null;
 
   async function* checked(): AsyncGenerator<Uint8Array> {
@@ -51,21 +51,21 @@ export function packSnapshot(
     }
     const found = check.finish();
     if (found.contentBytes !== options.contentBytes) {
-      throw corrupt(`received ${found.contentBytes} bytes instead of ${options.contentBytes}`);
+      throw corruptError(`received ${found.contentBytes} bytes instead of ${options.contentBytes}`);
     }
-    sealed = found;
+    contentSummary = found;
   }
-  let sealed: ContentSummary | null = null;
+  let contentSummary: ContentSummary | null = null;
 
   async function* stored(): AsyncGenerator<Uint8Array> {
     const plain = checked();
     const inner = key === null ? plain : encrypt(plain, { key, plainBytes: options.contentBytes });
-    yield* passed.of(compression === 'gzip' ? gzip(inner) : gzipStored(inner));
-    if (sealed === null) return;
+    yield* counter.of(compression === 'gzip' ? gzip(inner) : gzipStored(inner));
+    if (contentSummary === null) return;
     const encryptionKeyId = key?.id ?? null;
-    const storedBytes = passed.count;
-    const storedSha256 = passed.sha256();
-    summary = { ...sealed, storedBytes, storedSha256, compression, encryptionKeyId };
+    const storedBytes = counter.count;
+    const storedSha256 = counter.sha256();
+    summary = { ...contentSummary, storedBytes, storedSha256, compression, encryptionKeyId };
   }
 
   return {

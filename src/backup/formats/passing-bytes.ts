@@ -1,7 +1,7 @@
 import { createHash, type Hash } from 'node:crypto';
 
 /** Counts the bytes of a stream as they pass through, and by default also hashes them. */
-export class PassingBytes {
+export class ByteCounter {
   readonly #hash: Hash | null;
   #count = 0;
 

@@ -2,17 +2,17 @@ import { randomBytes } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { syncFolder } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-folder.ts';
 import type { OpenFile } from '../store/limited-files.ts';
 
-const ownerOnly = 0o600;
+const ownerOnlyMode = 0o600;
 const bufferBytes = 1024 * 1024;
 
 /** A file that only its owner can read. It has a temporary name until it is complete. */
 export class PrivateFile {
   readonly handle: FileHandle;
-  readonly #path: string;
-  readonly #to: string;
+  readonly #temporaryPath: string;
+  readonly #finalPath: string;
   #isOpen = true;
   #filling = Buffer.allocUnsafe(bufferBytes);
   #spare = Buffer.allocUnsafe(bufferBytes);
@@ -22,8 +22,8 @@ export class PrivateFile {
 
   private constructor(handle: FileHandle, path: string, to: string) {
     this.handle = handle;
-    this.#path = path;
-    this.#to = to;
+    this.#temporaryPath = path;
+    this.#finalPath = to;
   }
 
   /**
@@ -33,7 +33,7 @@ export class PrivateFile {
   static async create(to: string): Promise<PrivateFile> {
     const name = `.${basename(to)}.${randomBytes(4).toString('hex')}.part`;
     const path = join(dirname(to), name);
-    const handle = await orFailed(to, open(path, 'wx+', ownerOnly));
+    const handle = await wrapWriteError(to, open(path, 'wx+', ownerOnlyMode));
     return new PrivateFile(handle, path, to);
   }
 
@@ -56,37 +56,37 @@ export class PrivateFile {
   /** Makes the file durable, and gives it its final name. */
   async publish(): Promise<void> {
     await this.flush();
-    await orFailed(this.#to, this.handle.sync());
-    await this.#giveName();
-    await orFailed(this.#to, syncFolder(dirname(this.#to)));
+    await wrapWriteError(this.#finalPath, this.handle.sync());
+    await this.#closeAndRename();
+    await wrapWriteError(this.#finalPath, syncDirectory(dirname(this.#finalPath)));
   }
 
   /**
    * Gives the file its final name without syncing it. Only this process may use the file, because
    * its content is undefined after a power failure.
    */
-  async lend(): Promise<void> {
+  async publishWithoutSync(): Promise<void> {
     await this.flush();
-    await this.#giveName();
+    await this.#closeAndRename();
   }
 
   /** Removes the file, unless it has been published. */
   async discard(): Promise<void> {
     await Promise.allSettled([this.#writing]);
     await this.#close();
-    await rm(this.#path, { force: true });
+    await rm(this.#temporaryPath, { force: true });
   }
 
-  async #giveName(): Promise<void> {
-    await orFailed(this.#to, this.#close());
-    await orFailed(this.#to, rename(this.#path, this.#to));
+  async #closeAndRename(): Promise<void> {
+    await wrapWriteError(this.#finalPath, this.#close());
+    await wrapWriteError(this.#finalPath, rename(this.#temporaryPath, this.#finalPath));
   }
 
   async #swap(): Promise<void> {
     await this.#writing;
     const full = this.#filling.subarray(0, this.#filled);
     [this.#filling, this.#spare, this.#filled] = [this.#spare, this.#filling, 0];
-    this.#writing = orFailed(this.#to, writeAll(this.handle, full));
+    this.#writing = wrapWriteError(this.#finalPath, writeAll(this.handle, full));
     // Avoids an unhandled rejection. The next swap awaits the promise.
     this.#writing.catch(() => undefined);
   }
@@ -105,7 +105,7 @@ export async function writeAll(handle: Pick<OpenFile, 'write'>, bytes: Uint8Arra
   }
 }
 
-async function orFailed<T>(to: string, work: Promise<T>): Promise<T> {
+async function wrapWriteError<T>(to: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (cause) {

@@ -4,7 +4,7 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 
 const keyBytes = 32;
 /** The maximum size of a key file: enough for any encoding of 32 bytes, plus whitespace. */
-const longestFile = 1024;
+const maxKeyFileBytes = 1024;
 const idLabel = 'e2d snapshot key\0';
 
 /** A snapshot encryption key. Its bytes never appear in JSON or logs. */
@@ -16,7 +16,7 @@ export class SnapshotKey {
   /** Throws `E2D_SNAPSHOT_KEY` unless it is given 32 bytes. */
   constructor(bytes: Uint8Array) {
     if (bytes.length !== keyBytes) {
-      throw unusable(
+      throw invalidKeyError(
         `A snapshot key must be ${keyBytes} bytes long, but this one has ${bytes.length}.`,
       );
     }
@@ -41,22 +41,22 @@ export function keyFromCaKey(pemOrDer: Uint8Array): SnapshotKey {
 }
 
 function canonicalDer(bytes: Buffer): Buffer {
-  const readings = [
+  const formats = [
     { key: bytes, format: 'pem' },
     { key: bytes, format: 'der', type: 'pkcs1' },
     { key: bytes, format: 'der', type: 'sec1' },
     { key: bytes, format: 'der', type: 'pkcs8' },
   ] as const;
-  for (const reading of readings) {
+  for (const input of formats) {
     try {
-      const key = createPrivateKey(reading);
+      const key = createPrivateKey(input);
       if (key.asymmetricKeyType === 'rsa') return key.export({ type: 'pkcs1', format: 'der' });
       if (key.asymmetricKeyType === 'ec') return sec1WithPublicKey(key);
     } catch {
       // Try the next format. If none matches, the error below is thrown.
     }
   }
-  throw unusable('The CA key is not an RSA or ECDSA private key, or it needs a passphrase.');
+  throw invalidKeyError('The CA key is not an RSA or ECDSA private key, or it needs a passphrase.');
 }
 
 /**
@@ -64,8 +64,8 @@ function canonicalDer(bytes: Buffer): Buffer {
  * the key is first normalized by converting it to JWK.
  */
 function sec1WithPublicKey(key: KeyObject): Buffer {
-  const whole = createPrivateKey({ key: key.export({ format: 'jwk' }), format: 'jwk' });
-  return whole.export({ type: 'sec1', format: 'der' });
+  const normalized = createPrivateKey({ key: key.export({ format: 'jwk' }), format: 'jwk' });
+  return normalized.export({ type: 'sec1', format: 'der' });
 }
 
 /**
@@ -76,8 +76,8 @@ export async function keyFromFile(path: string): Promise<SnapshotKey> {
   const content = await readStart(path);
   const bytes = content.length === keyBytes ? content : decodeText(content.toString('latin1'));
   if (bytes !== null) return new SnapshotKey(bytes);
-  const size = content.length > longestFile ? `more than ${longestFile}` : content.length;
-  throw unusable(
+  const size = content.length > maxKeyFileBytes ? `more than ${maxKeyFileBytes}` : content.length;
+  throw invalidKeyError(
     `The key file ${path} is invalid (${size} bytes). It must contain a 32-byte key: raw, ` +
       'hexadecimal or base64.',
   );
@@ -94,17 +94,17 @@ async function readStart(path: string): Promise<Buffer> {
   try {
     const file = await open(path, 'r');
     try {
-      const { buffer, bytesRead } = await file.read(Buffer.alloc(longestFile + 1));
+      const { buffer, bytesRead } = await file.read(Buffer.alloc(maxKeyFileBytes + 1));
       return buffer.subarray(0, bytesRead);
     } finally {
       await file.close();
     }
   } catch (cause) {
-    throw unusable(`Cannot read the key file ${path}: ${textOf(cause)}.`, cause);
+    throw invalidKeyError(`Cannot read the key file ${path}: ${textOf(cause)}.`, cause);
   }
 }
 
-function unusable(message: string, cause?: unknown): E2dError {
+function invalidKeyError(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_SNAPSHOT_KEY',
     remedy: 'Use a CA key in PEM format, or create a key file with "openssl rand -out FILE 32".',

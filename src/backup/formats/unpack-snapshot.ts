@@ -1,9 +1,9 @@
-import { boltBytes, hasBoltHeader } from './bolt.ts';
+import { expectedDatabaseBytes, hasBoltHeader } from './bolt.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { ContentCheck, type ContentSummary } from './content-check.ts';
-import { corrupt } from './format-errors.ts';
-import { Layers, type LayersOptions, tooBig } from './layers.ts';
-import { PassingBytes } from './passing-bytes.ts';
+import { corruptError } from './format-errors.ts';
+import { Layers, type LayersOptions, tooLargeError } from './layers.ts';
+import { ByteCounter } from './passing-bytes.ts';
 import { PrivateFile } from './private-file.ts';
 import { chunksUntilAborted } from './until-aborted.ts';
 
@@ -52,14 +52,14 @@ export async function unpackSnapshot(
 ): Promise<UnpackedSnapshot> {
   const { isScratch = false, expected } = options;
   const hashed = !isScratch || expected === undefined;
-  const passed = new PassingBytes({ hashed });
+  const passed = new ByteCounter({ hashed });
   const reader = new ChunkReader(passed.of(chunksUntilAborted(source, options.signal)));
   try {
     const file = await PrivateFile.create(options.to);
     try {
       const unpacked = await unpackInto(file, reader, { ...options, passed, hashed });
       options.signal.throwIfAborted();
-      await (isScratch ? file.lend() : file.publish());
+      await (isScratch ? file.publishWithoutSync() : file.publish());
       return unpacked;
     } finally {
       await file.discard();
@@ -69,26 +69,26 @@ export async function unpackSnapshot(
   }
 }
 
-interface Unpacking extends UnpackOptions {
-  readonly passed: PassingBytes;
+interface UnpackContext extends UnpackOptions {
+  readonly passed: ByteCounter;
   readonly hashed: boolean;
 }
 
 async function unpackInto(
   file: PrivateFile,
   reader: ChunkReader,
-  unpacking: Unpacking,
+  context: UnpackContext,
 ): Promise<UnpackedSnapshot> {
-  const { passed, hashed, expected, onProgress } = unpacking;
+  const { passed, hashed, expected, onProgress } = context;
   const layers = new Layers({
-    ...unpacking,
+    ...context,
     fits: hasBoltHeader,
     isHashed: expected !== undefined,
   });
   const check = new ContentCheck();
   for await (const chunk of layers.open(reader)) {
     check.add(chunk);
-    if (check.bytes > layers.maxContentBytes) throw tooBig(layers.maxContentBytes);
+    if (check.bytes > layers.maxContentBytes) throw tooLargeError(layers.maxContentBytes);
     await file.write(chunk);
     onProgress?.(passed.count);
   }
@@ -100,26 +100,26 @@ async function unpackInto(
   return { ...found, compression, encryptionKeyId: layers.key?.id ?? null };
 }
 
-type Hashed = Pick<UnpackedSnapshot, keyof ExpectedSnapshot>;
+type ActualDigests = Pick<UnpackedSnapshot, keyof ExpectedSnapshot>;
 
-function compare(found: Hashed, expected: ExpectedSnapshot): void {
+function compare(found: ActualDigests, expected: ExpectedSnapshot): void {
   for (const [form, bytes, sha256] of [
     ['its stored data', 'storedBytes', 'storedSha256'],
     ['its content', 'contentBytes', 'contentSha256'],
   ] as const) {
     if (found[bytes] !== expected[bytes]) {
-      throw corrupt(`${form} has ${found[bytes]} bytes instead of ${expected[bytes]}`);
+      throw corruptError(`${form} has ${found[bytes]} bytes instead of ${expected[bytes]}`);
     }
     if (found[sha256] !== null && found[sha256] !== expected[sha256]) {
-      throw corrupt(`${form} has the SHA-256 ${found[sha256]} instead of ${expected[sha256]}`);
+      throw corruptError(`${form} has the SHA-256 ${found[sha256]} instead of ${expected[sha256]}`);
     }
   }
 }
 
 async function checkDatabase(file: PrivateFile, contentBytes: number): Promise<void> {
   await file.flush();
-  const needed = await boltBytes(file.handle);
-  if (needed === null) throw corrupt('its database has no valid meta page');
+  const needed = await expectedDatabaseBytes(file.handle);
+  if (needed === null) throw corruptError('its database has no valid meta page');
   if (contentBytes >= needed) return;
-  throw corrupt(`its database is truncated (${contentBytes} of ${needed} bytes)`);
+  throw corruptError(`its database is truncated (${contentBytes} of ${needed} bytes)`);
 }

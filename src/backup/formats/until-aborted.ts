@@ -6,7 +6,7 @@ export async function* chunksUntilAborted(
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   const source = chunks[Symbol.asyncIterator]();
-  let stuck = false;
+  let isStalled = false;
   try {
     for (;;) {
       const result = await untilAborted(source.next(), signal);
@@ -14,12 +14,12 @@ export async function* chunksUntilAborted(
       yield result.value;
     }
   } catch (error) {
-    stuck = signal.aborted;
+    isStalled = signal.aborted;
     throw error;
   } finally {
     const closed = source.return?.();
     // A stalled source may never finish closing, so do not wait for it.
-    if (stuck) closed?.catch(() => undefined);
+    if (isStalled) closed?.catch(() => undefined);
     else await closed;
   }
 }

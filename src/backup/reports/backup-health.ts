@@ -1,25 +1,25 @@
-import { changesAreWanted } from '../../../machines/backup/change-log.ts';
+import { changeLogIsEnabled } from '../../../machines/backup/change-log.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { BackupHealthReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
-import type { News } from '../../runtime/news.ts';
+import type { LogEvent } from '../../runtime/news.ts';
 import type { RestorePoint, StoreWatch } from '../snapshots/store-watch.ts';
-import { behindWarning, snapshotState } from './snapshot-status.ts';
+import { backupLagWarning, snapshotState } from './snapshot-status.ts';
 
 /** A revision, and the monotonic time at which this node first saw it. */
-interface Sighting {
+interface ObservedRevision {
   readonly revision: number;
   readonly atMs: number;
 }
 
 /** What this node has stored itself, and when, by the monotonic clock. */
-type OwnPoint = Sighting & Pick<RestorePoint, 'snapshotId'>;
+type OwnPoint = ObservedRevision & Pick<RestorePoint, 'snapshotId'>;
 
 type Point = Omit<RestorePoint, 'coveredMs'> & Partial<RestorePoint>;
 
-const maxSightings = 4_096;
+const maxObservations = 4_096;
 /** After a takeover, a node needs a moment to learn what its predecessor has stored. */
 const takeoverMs = 5_000;
 const usualUploadMs = 10_000;
@@ -33,10 +33,10 @@ export class BackupHealth {
   readonly #clock: Pick<Clock, 'nowMs' | 'wallTime'>;
   readonly #store: Pick<StoreWatch, 'restorePoints' | 'readOften'>;
   #lineage: string | null = null;
-  #sightings: Sighting[] = [];
+  #observations: ObservedRevision[] = [];
   #followed: OwnPoint | null = null;
   #ownerSinceMs: number | null = null;
-  #isLogged = false;
+  #isLagLogged = false;
 
   constructor(
     clock: Pick<Clock, 'nowMs' | 'wallTime'>,
@@ -47,10 +47,11 @@ export class BackupHealth {
   }
 
   /** Called on each step of the chart. Returns a log event when the lag crosses its limit. */
-  noteStep(snapshot: NodeSnapshot): readonly News[] {
+  noteStep(snapshot: NodeSnapshot): readonly LogEvent[] {
     const { context } = snapshot;
     const nowMs = this.#clock.nowMs();
-    if (context.identity.lineage !== this.#lineage) [this.#sightings, this.#followed] = [[], null];
+    if (context.identity.lineage !== this.#lineage)
+      [this.#observations, this.#followed] = [[], null];
     this.#lineage = context.identity.lineage;
     const isOwner = snapshotState(snapshot) !== 'idle';
     this.#ownerSinceMs = isOwner ? (this.#ownerSinceMs ?? nowMs) : null;
@@ -62,12 +63,12 @@ export class BackupHealth {
         atMs: nowMs,
       };
     }
-    this.#noteRevision(context);
+    this.#recordRevision(context);
     const health = this.report(context);
-    const warning = behindWarning(health);
-    this.#store.readOften(warning !== null || this.#isInDoubt(context, health));
-    if (health.behindMs === null || (warning !== null) === this.#isLogged) return [];
-    this.#isLogged = warning !== null;
+    const warning = backupLagWarning(health);
+    this.#store.readOften(warning !== null || this.#mayBeLagging(context, health));
+    if (health.behindMs === null || (warning !== null) === this.#isLagLogged) return [];
+    this.#isLagLogged = warning !== null;
     return warning === null
       ? [{ level: 'warn', news: 'backup.caughtUp', sentence: 'the backup has caught up' }]
       : [{ level: 'warn', news: 'backup.behind', rule: 'S19', sentence: warning }];
@@ -75,18 +76,19 @@ export class BackupHealth {
 
   report(context: NodeContext): BackupHealthReport {
     const nowMs = this.#clock.nowMs();
-    const limitMs = limitOf(context);
-    const read = this.#read();
+    const limitMs = lagLimitMs(context);
+    const read = this.#lastRead();
     const point = this.#newestPoint(context);
     const known = { limitMs, restorableRevision: point?.revision ?? null, checkedAgoMs: 0 };
-    if (this.#sightings.length === 0) return { ...known, behindMs: null };
-    const index = this.#sightings.findIndex(({ revision }) => revision > (point?.revision ?? 0));
-    const seenMs = this.#sightings[index]?.atMs;
+    if (this.#observations.length === 0) return { ...known, behindMs: null };
+    const index = this.#observations.findIndex(({ revision }) => revision > (point?.revision ?? 0));
+    const seenMs = this.#observations[index]?.atMs;
     if (seenMs === undefined) return { ...known, behindMs: 0 };
     // Another node may have stored more since the last read, unless the backup was failing then.
     const isOwner = nowMs - (this.#ownerSinceMs ?? nowMs) >= takeoverMs;
-    const isAsRead = !isOwner && read !== null && !read.isOverdue && read.atMs - seenMs <= limitMs;
-    const checkedAgoMs = isAsRead ? nowMs - read.atMs : 0;
+    const isAsOfLastRead =
+      !isOwner && read !== null && !read.isOverdue && read.atMs - seenMs <= limitMs;
+    const checkedAgoMs = isAsOfLastRead ? nowMs - read.atMs : 0;
     const atLeastMs = Math.max(0, nowMs - checkedAgoMs - seenMs);
     if (index > 0 || (point === null && read !== null)) {
       return { ...known, checkedAgoMs, behindMs: atLeastMs };
@@ -94,25 +96,26 @@ export class BackupHealth {
     // The write happened before this node began to watch, and after what is stored.
     const wallMs = this.#clock.wallTime().getTime() - checkedAgoMs;
     const atMostMs = Math.max(atLeastMs, wallMs - (point?.coveredMs ?? wallMs));
-    const isClear = atLeastMs > limitMs || (point?.coveredMs !== undefined && atMostMs <= limitMs);
-    return { ...known, checkedAgoMs, behindMs: isClear ? atMostMs : null };
+    const isConclusive =
+      atLeastMs > limitMs || (point?.coveredMs !== undefined && atMostMs <= limitMs);
+    return { ...known, checkedAgoMs, behindMs: isConclusive ? atMostMs : null };
   }
 
   /** Tells whether continuous backup is further behind than usual, or may be. */
-  #isInDoubt(context: NodeContext, { behindMs }: BackupHealthReport): boolean {
-    if (!changesAreWanted(context) || this.#sightings.length === 0) return false;
+  #mayBeLagging(context: NodeContext, { behindMs }: BackupHealthReport): boolean {
+    if (!changeLogIsEnabled(context) || this.#observations.length === 0) return false;
     const usualMs = (context.settings.snapshots?.backupDelayMs ?? 0) + usualUploadMs;
     return behindMs === null || behindMs > usualMs;
   }
 
-  #read() {
+  #lastRead() {
     const read = this.#store.restorePoints();
     return read?.lineage === this.#lineage ? read : null;
   }
 
   /** The newest revision that can be restored. Own uploads count until the next read. */
   #newestPoint({ backup, changes }: NodeContext): Point | null {
-    const read = this.#read();
+    const read = this.#lastRead();
     const { last, proof } = backup;
     const { stored, ended } = changes ?? {};
     const own = [last && { ...last, snapshotId: last.id }, stored, this.#followed]
@@ -132,30 +135,30 @@ export class BackupHealth {
     return newest;
   }
 
-  #noteRevision(context: NodeContext): void {
+  #recordRevision(context: NodeContext): void {
     const statuses = [ownStatus(context), ...Object.values(context.observation?.statuses ?? {})];
-    const revision = statuses.reduce((most, one) => Math.max(most, one?.revision ?? 0), 0);
+    const revision = statuses.reduce((highest, one) => Math.max(highest, one?.revision ?? 0), 0);
     if (revision === 0 || this.#lineage === null) return;
-    const last = this.#sightings.at(-1);
+    const last = this.#observations.at(-1);
     if (last !== undefined && revision <= last.revision) {
       // With quorum, a lower revision means that the cluster was rolled back.
       if (revision === last.revision || !quorumIsHeld(context)) return;
-      this.#sightings = this.#sightings.filter((one) => one.revision <= revision);
+      this.#observations = this.#observations.filter((one) => one.revision <= revision);
       return;
     }
-    this.#sightings.push({ revision, atMs: this.#clock.nowMs() });
-    if (this.#sightings.length <= maxSightings || last === undefined) return;
+    this.#observations.push({ revision, atMs: this.#clock.nowMs() });
+    if (this.#observations.length <= maxObservations || last === undefined) return;
     const restorable = this.#newestPoint(context)?.revision ?? 0;
     // Merging the newest two can only make a write seem older.
-    if ((this.#sightings[1]?.revision ?? 0) <= restorable) this.#sightings.shift();
-    else this.#sightings.splice(-2, 2, { revision, atMs: last.atMs });
+    if ((this.#observations[1]?.revision ?? 0) <= restorable) this.#observations.shift();
+    else this.#observations.splice(-2, 2, { revision, atMs: last.atMs });
   }
 }
 
 /** The configured delay or interval, plus time for uploads and a takeover. */
-function limitOf(context: NodeContext): number {
+function lagLimitMs(context: NodeContext): number {
   const { backupDelayMs = 0, intervalMs = 0 } = context.settings.snapshots ?? {};
-  return changesAreWanted(context)
+  return changeLogIsEnabled(context)
     ? 2 * backupDelayMs + 30_000
     : intervalMs + Math.max(120_000, Math.round(intervalMs / 10));
 }

@@ -1,5 +1,5 @@
 import type { DriverEntry } from '../../runtime/driver.ts';
-import type { News } from '../../runtime/news.ts';
+import type { LogEvent } from '../../runtime/news.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot'>;
 
@@ -7,22 +7,22 @@ type Step = Pick<DriverEntry, 'event' | 'snapshot'>;
  * Logs when a shutdown waits for a final snapshot, and the outcome of the final snapshot or
  * changes.
  */
-export function finalSnapshotLogEvents(): (step: Step) => readonly News[] {
+export function finalSnapshotLogEvents(): (step: Step) => readonly LogEvent[] {
   let wasTaking = false;
   return ({ event, snapshot }) => {
     const changes = finalChangesLogEvent({ event, snapshot });
     if (changes !== null) return [changes];
     const isTaking = snapshot.matches({ stopping: 'backingUp' });
-    const isOver = wasTaking && !isTaking;
-    const hasBegun = isTaking && !wasTaking;
+    const hasFinished = wasTaking && !isTaking;
+    const hasStarted = isTaking && !wasTaking;
     wasTaking = isTaking;
-    if (hasBegun) {
+    if (hasStarted) {
       const sentence =
         'the cluster loses quorum when this node stops, so e2d takes a final snapshot first. ' +
         'Send a second signal to skip it';
       return [{ level: 'info', news: 'snapshot.last', rule: 'S6', sentence }];
     }
-    if (!isOver) return [];
+    if (!hasFinished) return [];
     const { last } = snapshot.context.backup;
     if (event.type === 'xstate.done.actor.takeLastSnapshot' && last !== null) {
       const sentence =
@@ -37,7 +37,7 @@ export function finalSnapshotLogEvents(): (step: Step) => readonly News[] {
   };
 }
 
-function finalChangesLogEvent({ event, snapshot }: Step): News | null {
+function finalChangesLogEvent({ event, snapshot }: Step): LogEvent | null {
   const { stored, fault } = snapshot.context.changes ?? {};
   if (event.type === 'xstate.done.actor.storeLastChanges' && stored !== undefined) {
     const sentence = `changes are backed up to revision ${stored.revision}. Stopping now`;
@@ -45,9 +45,9 @@ function finalChangesLogEvent({ event, snapshot }: Step): News | null {
   }
   const hasFailed = event.type === 'xstate.error.actor.storeLastChanges';
   if (!hasFailed && event.type !== 'timer.lastChangesDeadline') return null;
-  const why = hasFailed && fault !== undefined ? fault.message : 'The upload timed out.';
+  const reason = hasFailed && fault !== undefined ? fault.message : 'The upload timed out.';
   const sentence =
     "stopping without backing up the latest changes. They exist only on the members' disks " +
-    `until a running node uploads them. ${why}`;
+    `until a running node uploads them. ${reason}`;
   return { level: 'warn', news: 'snapshot.last', rule: 'S19', sentence };
 }

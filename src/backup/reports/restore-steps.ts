@@ -1,5 +1,5 @@
 /** Describes the chart states that are steps of a restore. The other states are transient. */
-export const steps: Readonly<Record<string, string>> = {
+export const restoreStepDescriptions: Readonly<Record<string, string>> = {
   'restoringFromSnapshot.equipping': 'Installing the new etcd version on every node.',
   'restoringFromSnapshot.securing': 'Taking a snapshot of the current data.',
   'restoringFromSnapshot.choosing': 'Downloading and verifying the backup.',
@@ -15,6 +15,6 @@ export const steps: Readonly<Record<string, string>> = {
 };
 
 /** Returns a description of each restore step among the entered states. */
-export function stepsIn(entered: readonly string[]): readonly string[] {
-  return entered.flatMap((state) => steps[state] ?? []);
+export function describeRestoreSteps(entered: readonly string[]): readonly string[] {
+  return entered.flatMap((state) => restoreStepDescriptions[state] ?? []);
 }

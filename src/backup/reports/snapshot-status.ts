@@ -1,5 +1,5 @@
 import {
-  changesSuffice,
+  changeLogIsSufficient,
   peersWithoutChangeLog,
   whyChangeLogEnded,
 } from '../../../machines/backup/change-log.ts';
@@ -14,7 +14,7 @@ import type {
 } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
-import type { StoringReport } from '../change-log/change-keeper.ts';
+import type { StoreUsageReport } from '../change-log/change-keeper.ts';
 import { failedRestoreTestWarning } from '../snapshots/proof-status.ts';
 
 type AgeClock = Pick<Clock, 'nowMs' | 'wallTime'>;
@@ -29,7 +29,7 @@ export function snapshotState(snapshot: NodeSnapshot): SnapshotReport['state'] {
 
 /** Backup information that is not in the chart. */
 export interface BackupInputs {
-  readonly storing?: StoringReport | undefined;
+  readonly storing?: StoreUsageReport | undefined;
   readonly backupHealth?: BackupHealthReport | undefined;
 }
 
@@ -46,7 +46,7 @@ export function snapshotReport(
   const { last, failures, fault, thinning, proofFault } = backup;
   const state = snapshotState(snapshot);
   const ageMs = (atMs: number) => Math.max(0, clock.nowMs() - atMs);
-  const proof = proofReport(backup, clock);
+  const proof = restoreTestReport(backup, clock);
   return {
     storeUrl,
     state,
@@ -66,7 +66,9 @@ export function snapshotReport(
     },
     proof,
     proofFault: proofFault?.message ?? null,
-    intervalMs: changesSuffice(snapshot.context) ? (fullIntervalMs ?? intervalMs) : intervalMs,
+    intervalMs: changeLogIsSufficient(snapshot.context)
+      ? (fullIntervalMs ?? intervalMs)
+      : intervalMs,
     verifyIntervalMs,
     // Only the leader keeps its restore test results up to date.
     proofOverdue:
@@ -96,7 +98,7 @@ function changesReport(
       failures: changes?.failures ?? 0,
       fault: changes?.fault?.message ?? null,
       ended,
-      reachableFrom: backup.thinning?.reachableFrom ?? followedFrom(context),
+      reachableFrom: backup.thinning?.reachableFrom ?? changeLogStartTime(context),
     },
   };
 }
@@ -104,12 +106,12 @@ function changesReport(
 /**
  * Returns the start of the current change log. It is used until retention has seen a change log.
  */
-function followedFrom({ changes }: NodeContext): string | null {
+function changeLogStartTime({ changes }: NodeContext): string | null {
   const takenAtMs = timeOfName(changes?.followed?.snapshotId ?? '');
   return takenAtMs === null ? null : utcSeconds(takenAtMs);
 }
 
-function proofReport({ proof }: SnapshotFacts, clock: AgeClock): RestoreTestReport | null {
+function restoreTestReport({ proof }: SnapshotFacts, clock: AgeClock): RestoreTestReport | null {
   if (proof === null) return null;
   const { snapshotId, outcome, sentence, provenAt, rtoMs } = proof;
   const ageMs = Math.max(0, clock.wallTime().getTime() - Date.parse(provenAt));
@@ -120,20 +122,22 @@ function proofReport({ proof }: SnapshotFacts, clock: AgeClock): RestoreTestRepo
 /** Returns warnings for an operator. A node that does not write backups only warns about lag. */
 export function snapshotWarnings(report: SnapshotReport | null): readonly string[] {
   if (report === null) return [];
-  const behind = report.health === undefined ? null : behindWarning(report.health);
-  if (report.state === 'idle') return behind === null ? [] : [behind];
+  const lagMessage = report.health === undefined ? null : backupLagWarning(report.health);
+  if (report.state === 'idle') return lagMessage === null ? [] : [lagMessage];
   const { failures, fault, proof, proofFault, retention, verifyIntervalMs } = report;
   const warnings: string[] = [...changesWarnings(report)];
   if (failures > 0) {
-    const times = failures === 1 ? 'the last snapshot' : `the last ${failures} snapshots`;
-    warnings.push(`${times} failed (the cluster is not affected, rule S19): ${fault ?? 'unknown'}`);
+    const subject = failures === 1 ? 'the last snapshot' : `the last ${failures} snapshots`;
+    warnings.push(
+      `${subject} failed (the cluster is not affected, rule S19): ${fault ?? 'unknown'}`,
+    );
   }
-  if (behind !== null) warnings.push(behind);
+  if (lagMessage !== null) warnings.push(lagMessage);
   const failed = failedRestoreTestWarning(proof);
   if (failed !== null) warnings.push(failed);
   if (report.proofOverdue && proof !== null && verifyIntervalMs !== null) {
     warnings.push(
-      `the last restore test was ${wholeSeconds(proof.ageMs)} ago, more than twice ` +
+      `the last restore test was ${formatWholeSeconds(proof.ageMs)} ago, more than twice ` +
         `--snapshot-verify-interval (${formatDuration(verifyIntervalMs)})`,
     );
   }
@@ -156,14 +160,14 @@ function changesWarnings({ changes }: SnapshotReport): readonly string[] {
 }
 
 /** Returns null while the backup is within its limit. */
-export function behindWarning(health: BackupHealthReport): string | null {
+export function backupLagWarning(health: BackupHealthReport): string | null {
   const { behindMs, limitMs, restorableRevision } = health;
   if (behindMs === null || behindMs <= limitMs) return null;
   const lost =
     restorableRevision === null
       ? 'nothing is known to be restorable'
       : `writes after revision ${restorableRevision} cannot be restored`;
-  return `the backup is ${wholeSeconds(behindMs)} behind (unhealthy after ${wholeSeconds(limitMs)}): ${lost} from the backup store`;
+  return `the backup is ${formatWholeSeconds(behindMs)} behind (unhealthy after ${formatWholeSeconds(limitMs)}): ${lost} from the backup store`;
 }
 
 /** Explains why continuous backup is enabled but not running. Returns null if it is running. */
@@ -187,6 +191,6 @@ function endedWarning(ended: string): string {
   return `the change log restarts from a new snapshot: ${ended}`;
 }
 
-export function wholeSeconds(durationMs: number): string {
+export function formatWholeSeconds(durationMs: number): string {
   return formatDuration(Math.floor(durationMs / 1000) * 1000);
 }

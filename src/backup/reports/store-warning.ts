@@ -9,9 +9,9 @@ export function storeWarning({ settings, identity, peers }: NodeContext): string
   const storeUrl = settings.snapshots?.url ?? null;
   const others = peersWithOtherStore({ peers, storeUrl });
   if (others.length === 0) return null;
-  const places = others.map((other) => `${other.name} uses ${other.storeUrl}`).join(', ');
+  const descriptions = others.map((other) => `${other.name} uses ${other.storeUrl}`).join(', ');
   return (
-    `the nodes use different backup stores: ${identity.name} uses ${storeUrl}, ${places}. Set ` +
+    `the nodes use different backup stores: ${identity.name} uses ${storeUrl}, ${descriptions}. Set ` +
     'the same --snapshot-backup-url on all nodes'
   );
 }

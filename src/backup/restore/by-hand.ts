@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { SeenSpan } from '../../../machines/backup/chain.ts';
+import type { WriteTimeRange } from '../../../machines/backup/chain.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { OwnData } from '../../../machines/disk-facts.ts';
@@ -12,29 +12,29 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
-import { ensureDataDir, refuseForeignDirectory } from '../../etcd/data-dir/ensure-data-dir.ts';
+import { assertOwnDirectory, ensureDataDir } from '../../etcd/data-dir/ensure-data-dir.ts';
 import { readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { inspectDataDir } from '../../etcd/data-dir/own-data.ts';
 import { acquireStateLock } from '../../etcd/data-dir/state-lock.ts';
 import { adoptEtcd } from '../../etcd/process/adopt.ts';
 import {
-  factsOf,
   fetchRestoreSource,
   type ManualRestoreSource,
   type RestoreProgressCallbacks,
   recordedMembers,
   restoreSpaceBytes,
+  snapshotFactsOf,
 } from './hand-source.ts';
 import {
   type ClusterPeer,
   fetchCurrentMembers,
-  membersOf,
   peersIfMember,
   peersLeftOut,
+  readMembersOrEmpty,
   refuseWhileServing,
 } from './living-mates.ts';
 import { snapshotTool } from './offline/snapshot-tool.ts';
-import { handPlan, type NamedMember, withManualRevisionBump } from './plan-by-hand.ts';
+import { manualRestorePlanFor, type NamedMember, withManualRevisionBump } from './plan-by-hand.ts';
 import { type ManualRestoreReceipt, type SnapshotFacts, writeReceipt } from './receipt.ts';
 import { RestoreStaging } from './staging.ts';
 
@@ -46,19 +46,19 @@ export interface ManualRestoreParts {
 }
 
 /** The data in the data dir, and the identity of this node, before a restore. */
-export interface PresentState {
+export interface LocalState {
   readonly data: OwnData;
   readonly identity: Identity | null;
   /** The latest revision in the data, or null if there is no data or it is unreadable. */
   readonly revision: number | null;
 }
 
-export interface Fetched {
+export interface FetchedRestore {
   readonly pinned: PinnedSnapshot;
   readonly from: string;
   readonly facts: SnapshotFacts;
   /** When the last change after the snapshot was made, or null if there are no changes. */
-  readonly changesUpTo: SeenSpan | null;
+  readonly changesUpTo: WriteTimeRange | null;
   readonly warnings: readonly string[];
   /** The snapshots in the backup store. Empty when restoring from a file. */
   readonly entries: readonly SnapshotEntry[];
@@ -74,7 +74,7 @@ export async function withManualRestore<T>(
   work: (restore: ManualRestore) => Promise<T>,
 ): Promise<T> {
   const { dataDir, stateDir } = parts.config;
-  await refuseForeignDirectory('data', dataDir);
+  await assertOwnDirectory('data', dataDir);
   await ensureDataDir(dataDir);
   const lock = await acquireStateLock(stateDir);
   try {
@@ -94,7 +94,7 @@ async function openRestore(parts: ManualRestoreParts): Promise<ManualRestore> {
   const identity = await readIdentity(stateDir);
   await refuseWhileEtcdRuns(parts.config, identity?.name ?? '');
   const { data } = await inspectDataDir(dataDir);
-  if (data.kind === 'unreadable' && !(await isThere(join(dataDir, 'member')))) {
+  if (data.kind === 'unreadable' && !(await pathExists(join(dataDir, 'member')))) {
     throw new E2dError(`Cannot restore into ${dataDir}: ${data.problem}.`, {
       code: 'E2D_RESTORE_FAILED',
       remedy: 'Use an etcd data directory, an empty directory or a new path.',
@@ -104,10 +104,10 @@ async function openRestore(parts: ManualRestoreParts): Promise<ManualRestore> {
   // Damaged data may be the reason for the restore.
   const end = data.kind === 'readable' ? await readDataEnd(member).catch(() => null) : null;
   const revision = end?.revision ?? null;
-  const members = await membersOf(join(member, 'snap', 'db'));
-  const mates = peersIfMember(await fetchCurrentMembers(members, parts), { ...parts, identity });
-  await refuseWhileServing(mates, parts);
-  return new ManualRestore(parts, { data, identity, revision }, mates);
+  const members = await readMembersOrEmpty(join(member, 'snap', 'db'));
+  const peers = peersIfMember(await fetchCurrentMembers(members, parts), { ...parts, identity });
+  await refuseWhileServing(peers, parts);
+  return new ManualRestore(parts, { data, identity, revision }, peers);
 }
 
 async function refuseWhileEtcdRuns({ dataDir, stateDir }: NodeConfig, name: string): Promise<void> {
@@ -122,17 +122,17 @@ async function refuseWhileEtcdRuns({ dataDir, stateDir }: NodeConfig, name: stri
 }
 
 export class ManualRestore {
-  readonly present: PresentState;
+  readonly present: LocalState;
   readonly #parts: ManualRestoreParts;
   readonly #staging: RestoreStaging;
   /** The members of this node's clusters, according to its data and to the snapshot. */
-  #mates: readonly ClusterPeer[];
+  #peers: readonly ClusterPeer[];
   #isPinned = false;
 
-  constructor(parts: ManualRestoreParts, present: PresentState, mates: readonly ClusterPeer[]) {
+  constructor(parts: ManualRestoreParts, present: LocalState, peers: readonly ClusterPeer[]) {
     this.#parts = parts;
     this.present = present;
-    this.#mates = mates;
+    this.#peers = peers;
     const { config, clock, binaries } = parts;
     this.#staging = new RestoreStaging({
       dataDir: config.dataDir,
@@ -142,28 +142,37 @@ export class ManualRestore {
   }
 
   /** Downloads, unpacks and opens the snapshot, without changing the node. */
-  async fetch(given: ManualRestoreSource, progress: RestoreProgressCallbacks): Promise<Fetched> {
+  async fetch(
+    requestedSource: ManualRestoreSource,
+    progress: RestoreProgressCallbacks,
+  ): Promise<FetchedRestore> {
     const { signal, binaries } = this.#parts;
     await this.#discard();
-    await this.#staging.requireRoom(await restoreSpaceBytes(given));
+    await this.#staging.requireRoom(await restoreSpaceBytes(requestedSource));
     const to = join(this.#staging.folder, 'fetched');
     const request = { to, workDir: this.#staging.folder, binaries, signal, ...progress };
-    const { source, sha256, ...changes } = await fetchRestoreSource(given, request);
+    const { source, sha256, ...changes } = await fetchRestoreSource(requestedSource, request);
     const { identity } = this.present;
-    const members = recordedMembers(source) ?? (await membersOf(to));
+    const members = recordedMembers(source) ?? (await readMembersOrEmpty(to));
     const now = await fetchCurrentMembers(members, this.#parts);
-    this.#mates = [...this.#mates, ...peersIfMember(now, { ...this.#parts, identity })];
-    await refuseWhileServing(this.#mates, this.#parts);
+    this.#peers = [...this.#peers, ...peersIfMember(now, { ...this.#parts, identity })];
+    await refuseWhileServing(this.#peers, this.#parts);
     const tool = snapshotTool(binaries);
     const status = await tool.status(to, { signal });
-    const raised = (await tool.canBump({ signal })) ? {} : { jumps: 0 };
+    const revisionBump = (await tool.canBump({ signal })) ? {} : { jumps: 0 };
     const id = source.kind === 'store' ? source.plan.entry.id : basename(source.path);
     await this.#staging.keep(to, sha256);
-    const pinned = { id, sha256, revision: status.revision, isByHand: true, ...raised } as const;
+    const pinned = {
+      id,
+      sha256,
+      revision: status.revision,
+      isByHand: true,
+      ...revisionBump,
+    } as const;
     const from =
       source.kind === 'store' ? source.snapshots.catalogue.store.objects.place : source.path;
     const entries = source.kind === 'store' ? source.backup.listing.entries : [];
-    return { pinned, from, facts: factsOf(source, pinned, status), ...changes, entries };
+    return { pinned, from, facts: snapshotFactsOf(source, pinned, status), ...changes, entries };
   }
 
   /**
@@ -172,7 +181,7 @@ export class ManualRestore {
    */
   leftOut(members: readonly NamedMember[]): readonly string[] {
     const { identity } = this.present;
-    return peersLeftOut(this.#mates, members, { ...this.#parts, identity });
+    return peersLeftOut(this.#peers, members, { ...this.#parts, identity });
   }
 
   /** Returns the revisions after the snapshot that the local data is known to have, or null. */
@@ -188,22 +197,26 @@ export class ManualRestore {
    * changes nothing. After that, "e2d run" finishes the restore.
    */
   async carryOut(
-    { pinned, from, facts, entries, warnings }: Fetched,
-    as: { readonly token: string; readonly name: string; readonly members: readonly NamedMember[] },
+    { pinned, from, facts, entries, warnings }: FetchedRestore,
+    target: {
+      readonly token: string;
+      readonly name: string;
+      readonly members: readonly NamedMember[];
+    },
   ): Promise<{ readonly receipt: ManualRestoreReceipt; readonly path: string }> {
     const { config, clock, signal, binaries } = this.#parts;
     // Check again, because the operator may have taken hours to confirm.
-    await refuseWhileServing(this.#mates, this.#parts);
+    await refuseWhileServing(this.#peers, this.#parts);
     const { dataDir, stateDir, requiredSize } = config;
     const { peerAdvertise: peerUrl } = config.urls;
-    const { token, name, members } = as;
+    const { token, name, members } = target;
     const { data, identity, revision: ownRevision } = this.present;
-    const request = { token, members, snapshot: this.#givingUp(pinned) };
+    const request = { token, members, snapshot: this.#withReplacedLineage(pinned) };
     const snapshot = withManualRevisionBump(request, { ownRevision, entries });
-    const plan = handPlan({ ...request, snapshot });
+    const plan = manualRestorePlanFor({ ...request, snapshot });
     const now = () => utcSeconds(clock.wallTime().getTime());
     const owner = data.kind === 'readable' ? data.member : null;
-    const begun: ManualRestoreReceipt = {
+    const initialReceipt: ManualRestoreReceipt = {
       version: 1,
       kind: 'byHand',
       writtenAt: now(),
@@ -230,7 +243,7 @@ export class ManualRestore {
     };
     await this.#staging.stage({ plan, name, peerUrl }, { signal });
     signal.throwIfAborted();
-    await writeReceipt(stateDir, begun);
+    await writeReceipt(stateDir, initialReceipt);
     this.#isPinned = true;
     const nodeId = plan.members.find((member) => member.name === name)?.nodeId ?? '';
     await writeIdentity(stateDir, {
@@ -246,7 +259,7 @@ export class ManualRestore {
     });
     const { movedTo } = await this.#staging.install(plan);
     const movedAside = movedTo === null ? [] : [movedTo];
-    const receipt = { ...begun, movedAside, movedTo, installedAt: now() };
+    const receipt = { ...initialReceipt, movedAside, movedTo, installedAt: now() };
     return { receipt, path: await writeReceipt(stateDir, receipt) };
   }
 
@@ -254,7 +267,7 @@ export class ManualRestore {
    * S2: records the lineage that the snapshot replaces. Without it, "e2d run" would never discard
    * the local data.
    */
-  #givingUp(pinned: PinnedSnapshot): PinnedSnapshot {
+  #withReplacedLineage(pinned: PinnedSnapshot): PinnedSnapshot {
     const { data, identity } = this.present;
     if (data.kind === 'none') return pinned;
     return { ...pinned, replaces: identity?.lineage ?? 'unknown' };
@@ -273,7 +286,7 @@ export class ManualRestore {
   }
 }
 
-async function isThere(path: string): Promise<boolean> {
+async function pathExists(path: string): Promise<boolean> {
   return stat(path).then(
     () => true,
     () => false,

@@ -10,21 +10,21 @@ import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 import type { ChosenSnapshot } from '../../runtime/host.ts';
-import { PassingBytes } from '../formats/passing-bytes.ts';
-import { BackupReader, type Seeker } from '../snapshots/backup-reader.ts';
-import { followPlan } from '../snapshots/follow-plan.ts';
-import type { Chosen } from '../snapshots/read-store.ts';
+import { ByteCounter } from '../formats/passing-bytes.ts';
+import { BackupReader, type RestoreRequester } from '../snapshots/backup-reader.ts';
+import { runWithPlan } from '../snapshots/follow-plan.ts';
+import type { SnapshotSelection } from '../snapshots/read-store.ts';
 import { chooseFromListing, findUsableSnapshot, queryForPinned } from './choose-from-listing.ts';
-import { type FetchingParts, fetchInto } from './fetch-into-staging.ts';
-import { type AskingFrom, refuseWhileMembersAnswer } from './living-mates.ts';
+import { type FetchDeps, fetchIntoStaging } from './fetch-into-staging.ts';
+import { type MemberProbeDeps, refuseWhileMembersRespond } from './living-mates.ts';
 import { retryOnCorruptDownload } from './steady-fault.ts';
 
-export interface ChoosingParts
-  extends FetchingParts,
-    AskingFrom,
-    Pick<Chosen, 'foundFit' | 'newestSeen'> {
+export interface ChooseDeps
+  extends FetchDeps,
+    MemberProbeDeps,
+    Pick<SnapshotSelection, 'foundFit' | 'newestSeen'> {
   readonly dataDir: string;
-  readonly seeker: Seeker;
+  readonly seeker: RestoreRequester;
 }
 
 /**
@@ -32,39 +32,35 @@ export interface ChoosingParts
  * restore request, downloads only the snapshot that the operator named. Nothing else changes.
  */
 export async function chooseFromStore(
-  order: OperatorRestoreRequest | null,
-  parts: ChoosingParts,
+  restoreRequest: OperatorRestoreRequest | null,
+  parts: ChooseDeps,
 ): Promise<ChosenSnapshot> {
   const { dataDir, staging, snapshots, signal } = parts;
   const end = await readDataEnd(join(dataDir, 'member')).catch(() => null);
   const backup = await BackupReader.open(snapshots, { signal });
-  return chooseFromListing(order, {
+  return chooseFromListing(restoreRequest, {
     ...parts,
     backup,
     ownRevision: end?.revision ?? 0,
     failure: staging.failure,
     admit: (plan) => admit(plan, backup, parts),
-    membersIn: (admitted) => staging.membersIn(admitted),
-    refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, parts),
+    membersIn: (verified) => staging.membersIn(verified),
+    refuseWhileAnswering: (members) => refuseWhileMembersRespond(members, parts),
   });
 }
 
 /** Prefetches the snapshot that another node is likely to choose. See `findUsableSnapshot`. */
 export async function fetchAhead(
-  parts: FetchingParts & Pick<ChoosingParts, 'seeker' | 'newestSeen'>,
+  parts: FetchDeps & Pick<ChooseDeps, 'seeker' | 'newestSeen'>,
 ): Promise<string | null> {
   const backup = await BackupReader.open(parts.snapshots, parts);
   return findUsableSnapshot({ ...parts, backup, admit: (plan) => admit(plan, backup, parts) });
 }
 
-function admit(
-  plan: RestorePlan,
-  backup: BackupReader,
-  parts: FetchingParts,
-): Promise<ChosenSnapshot> {
+function admit(plan: RestorePlan, backup: BackupReader, parts: FetchDeps): Promise<ChosenSnapshot> {
   const { staging, signal } = parts;
   const fetchAndOpen = async () => {
-    const { sha256, warnings } = await fetchInto(parts, backup, plan);
+    const { sha256, warnings } = await fetchIntoStaging(parts, backup, plan);
     const choice = await staging.admit({ id: plan.entry.id, sha256 }, { signal });
     return { choice, passedOver: warnings };
   };
@@ -79,11 +75,11 @@ export async function chooseOwnData({
   staging,
   revisionsSeen,
   signal,
-}: OwnDataParts): Promise<ChosenSnapshot> {
+}: OwnDataDeps): Promise<ChosenSnapshot> {
   const member = join(dataDir, 'member');
   // A damaged WAL may no longer name its member.
   const owner = await readOwner(join(member, 'wal')).catch(() => null);
-  const { size } = await stat(join(member, 'snap', 'db')).catch(noData);
+  const { size } = await stat(join(member, 'snap', 'db')).catch(throwUnusableData);
   await staging.requireRoom(2 * size);
   const file = join(staging.folder, 'survived');
   const { collectSurvivingData } = await import('./offline/surviving-data.ts');
@@ -94,11 +90,11 @@ export async function chooseOwnData({
     { id: ownDataId(owner?.memberId ?? memberId ?? '0'), sha256 },
     { signal },
   );
-  const raised = jumpsBeyond(await revisionsSeen(), choice);
-  return { choice: { ...choice, ...raised }, passedOver: [] };
+  const revisionBump = jumpsBeyond(await revisionsSeen(), choice);
+  return { choice: { ...choice, ...revisionBump }, passedOver: [] };
 }
 
-interface OwnDataParts extends Pick<ChoosingParts, 'staging' | 'signal'> {
+interface OwnDataDeps extends Pick<ChooseDeps, 'staging' | 'signal'> {
   readonly dataDir: string;
   /** The member id in this node's identity. */
   readonly memberId: string | null;
@@ -107,7 +103,7 @@ interface OwnDataParts extends Pick<ChoosingParts, 'staging' | 'signal'> {
   readonly revisionsSeen: () => Promise<readonly number[]>;
 }
 
-function noData(cause: unknown): never {
+function throwUnusableData(cause: unknown): never {
   throw new E2dError(`Cannot use this node's data: ${textOf(cause)}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy: 'Nothing was changed. Recover from another survivor or from a snapshot.',
@@ -116,24 +112,21 @@ function noData(cause: unknown): never {
 }
 
 async function hashOf(path: string, signal: AbortSignal): Promise<string> {
-  const passed = new PassingBytes();
-  for await (const _ of passed.of(createReadStream(path))) signal.throwIfAborted();
-  return passed.sha256();
+  const counter = new ByteCounter();
+  for await (const _ of counter.of(createReadStream(path))) signal.throwIfAborted();
+  return counter.sha256();
 }
 
 /**
  * S4: downloads the plan's snapshot and replays changes if the plan needs them. Rejects any content
  * that does not match the plan.
  */
-export async function fetchPlanned(
-  { snapshot }: BootstrapPlan,
-  parts: FetchingParts,
-): Promise<void> {
+export async function fetchPlanned({ snapshot }: BootstrapPlan, parts: FetchDeps): Promise<void> {
   const { staging, snapshots, signal } = parts;
   if (snapshot === undefined || (await staging.hasContent(snapshot.sha256))) return;
   const backup = await BackupReader.open(snapshots, { signal });
-  const { sha256 } = await followPlan(backup, queryForPinned(snapshot, backup), (plan) =>
-    fetchInto(parts, backup, plan),
+  const { sha256 } = await runWithPlan(backup, queryForPinned(snapshot, backup), (plan) =>
+    fetchIntoStaging(parts, backup, plan),
   );
   if (sha256 !== snapshot.sha256) {
     throw new E2dError(`The content of snapshot ${snapshot.id} does not match the restore plan.`, {

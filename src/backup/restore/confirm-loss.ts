@@ -3,9 +3,9 @@ import type { FormerMember } from '../../../machines/facts.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
-import { refuseWhileMembersAnswer } from './living-mates.ts';
+import { refuseWhileMembersRespond } from './living-mates.ts';
 
-type Asked = Pick<NodeResources, 'own' | 'host' | 'clock'>;
+type ProbeResources = Pick<NodeResources, 'own' | 'host' | 'clock'>;
 type Request = Pick<NodeEffects['confirmLoss']['input'], 'pid' | 'hasServed'>;
 
 /** The number of probes before a rebuild is abandoned, and the pause between them. */
@@ -17,7 +17,7 @@ const pauseMs = 1_000;
  * has quorum or gives no clear answer (S1).
  */
 export async function confirmLoss(
-  resources: Asked,
+  resources: ProbeResources,
   request: Request,
   signal: AbortSignal,
 ): Promise<null> {
@@ -42,7 +42,7 @@ export async function confirmLoss(
 }
 
 async function probeLocalQuorum(
-  { own, host }: Asked,
+  { own, host }: ProbeResources,
   { pid, hasServed }: Request,
   signal: AbortSignal,
 ): Promise<'held' | 'lost' | 'unknown'> {
@@ -71,10 +71,10 @@ export async function confirmAbsence(
   { endpoints, config }: Pick<NodeResources, 'endpoints' | 'config'>,
   signal: AbortSignal,
 ): Promise<null> {
-  const mates = members.map(({ id, peerUrl }) => {
+  const peers = members.map(({ id, peerUrl }) => {
     return { id, name: '', peerUrls: [peerUrl], clientUrls: [] };
   });
   const clientUrl = config.urls.clientAdvertise;
-  await refuseWhileMembersAnswer(mates, { endpoints, clientUrl, signal });
+  await refuseWhileMembersRespond(peers, { endpoints, clientUrl, signal });
   return null;
 }

@@ -5,7 +5,7 @@ import { probeDiskSpace } from '../../preflight/disk-space.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 
 /** Throws `E2D_DISK_FULL` unless the disk has enough free space. */
-export async function requireRoom(demand: SpaceDemand): Promise<void> {
+export async function requireDiskSpace(demand: SpaceDemand): Promise<void> {
   enforcePreflight(await probeDiskSpace(demand));
 }
 
@@ -26,15 +26,15 @@ export function contentBytesOf(entry: SnapshotEntry): number {
 }
 
 /** Returns the disk space for a snapshot's content and the database that is made from it. */
-export function restoreBytes(entry: SnapshotEntry, { withChanges = false } = {}): number {
+export function restoreSpaceForEntry(entry: SnapshotEntry, { withChanges = false } = {}): number {
   const contentBytes = contentBytesOf(entry);
   return withChanges ? replaySpaceBytes(contentBytes) : 2 * contentBytes;
 }
 
 /** etcd preallocates its WAL, which also holds a portion of the changes. */
-const logBytes = 256 * 2 ** 20;
+const walBytes = 256 * 2 ** 20;
 
 /** Returns the disk space needed to replay changes onto a snapshot of this size. */
 export function replaySpaceBytes(contentBytes: number): number {
-  return 2 * contentBytes + logBytes;
+  return 2 * contentBytes + walBytes;
 }

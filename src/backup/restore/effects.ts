@@ -1,7 +1,7 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
-import { endOf } from '../../clock/end-of.ts';
+import { rejectOnAbort } from '../../clock/end-of.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { checkOrder, writeOrder } from '../../etcd/membership/restore-order.ts';
+import { checkRestoreRequest, writeRestoreRequest } from '../../etcd/membership/restore-order.ts';
 import type { Effects } from '../../runtime/driver.ts';
 import { type NodeResources, trackPendingWork } from '../../runtime/resources.ts';
 import { takeOver } from '../../shutdown/take-over.ts';
@@ -25,12 +25,12 @@ export function restoreEffects(resources: NodeResources) {
       await host.discardStaged(null);
       return null;
     },
-    vouchForOrder: async (order, signal) => {
-      await confirmRestoreRequest(order, own, signal);
-      return { planId: order.plan.id };
+    vouchForOrder: async (restoreRequest, signal) => {
+      await confirmRestoreRequest(restoreRequest, own, signal);
+      return { planId: restoreRequest.plan.id };
     },
     awaitMachinesGone: ({ machines }, signal) =>
-      machines.length === 0 ? endOf(signal) : resources.awaitMachinesGone(machines, signal),
+      machines.length === 0 ? rejectOnAbort(signal) : resources.awaitMachinesGone(machines, signal),
     confirmLoss: async ({ formerMembers, takeover, ...request }, signal) => {
       if (formerMembers === undefined) return confirmLoss(resources, request, signal);
       await confirmAbsence(formerMembers, resources, signal);
@@ -51,5 +51,5 @@ export function confirmRestoreRequest(
   own: EtcdEndpoint,
   signal: AbortSignal,
 ): Promise<void> {
-  return (isOwn ? writeOrder : checkOrder)(own, plan, { signal });
+  return (isOwn ? writeRestoreRequest : checkRestoreRequest)(own, plan, { signal });
 }

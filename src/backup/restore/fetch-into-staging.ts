@@ -3,26 +3,28 @@ import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';
 import { nameOfPlan } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { restoreBytes } from './disk-room.ts';
+import { restoreSpaceForEntry } from './disk-room.ts';
 import { fetchPlan } from './fetch-plan.ts';
 import type { RestoreStaging, StagedContent } from './staging.ts';
 
-export interface FetchingParts {
+export interface FetchDeps {
   readonly staging: RestoreStaging;
   readonly snapshots: OpenSnapshots;
   readonly signal: AbortSignal;
 }
 
 /** Builds a plan's database in the staging directory, unless it is there already. */
-export async function fetchInto(
-  { staging, snapshots, signal }: FetchingParts,
+export async function fetchIntoStaging(
+  { staging, snapshots, signal }: FetchDeps,
   backup: BackupReader,
   plan: RestorePlan,
 ): Promise<StagedContent> {
   const name = `${nameOfPlan(plan)}${plan.isPinned ? ' exactly' : ''}`;
-  const made = await staging.contentMadeOf(name);
-  if (made !== null) return made;
-  await staging.requireRoom(restoreBytes(plan.entry, { withChanges: plan.legs.length > 0 }));
+  const staged = await staging.contentFromSource(name);
+  if (staged !== null) return staged;
+  await staging.requireRoom(
+    restoreSpaceForEntry(plan.entry, { withChanges: plan.legs.length > 0 }),
+  );
   const workDir = staging.folder;
   const to = join(workDir, 'fetched');
   const binaries = () => staging.binaries(signal);

@@ -1,16 +1,16 @@
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
-import type { LiveHash, SeenSpan, StoredRevision } from '../../../machines/backup/chain.ts';
-import type { Leg, RestorePlan } from '../../../machines/backup/planner/types.ts';
+import type { LiveHash, StoredRevision, WriteTimeRange } from '../../../machines/backup/chain.ts';
+import type { ChangeRange, RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';
 import { type FetchRequest, fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
-import { SnapshotTooNew } from '../snapshots/follow-plan.ts';
+import { SnapshotTooNewError } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { refuseNewer } from './refuse-newer.ts';
+import { refuseNewerSnapshot } from './refuse-newer.ts';
 
-export interface PlanFetch extends FetchRequest {
+export interface FetchPlanRequest extends FetchRequest {
   readonly snapshots: OpenSnapshots;
   readonly backup: BackupReader;
   /** Called only if there are changes to replay. */
@@ -26,7 +26,7 @@ export interface PlanFetch extends FetchRequest {
 
 export interface FetchedPlan {
   /** When the last replayed change was written; null if none was replayed. */
-  readonly seen: SeenSpan | null;
+  readonly seen: WriteTimeRange | null;
   /** The last hash of all keys that the live cluster reported in the replayed changes. */
   readonly liveHash: LiveHash | null;
   /** The snapshot's hash, combined with that of the changes. Every node gets the same. */
@@ -37,17 +37,26 @@ export interface FetchedPlan {
 }
 
 /** Writes the database that a plan describes to a file. Only that and the work directory change. */
-export async function fetchPlan(plan: RestorePlan, request: PlanFetch): Promise<FetchedPlan> {
+export async function fetchPlan(
+  plan: RestorePlan,
+  request: FetchPlanRequest,
+): Promise<FetchedPlan> {
   const { entry, revision, legs, isPinned } = plan;
   const binaries = legs.length === 0 ? null : await request.binaries();
-  if (binaries !== null) refuseNewer(entry, binaries);
+  if (binaries !== null) refuseNewerSnapshot(entry, binaries);
   await rm(request.to, { force: true });
   const { contentSha256, hasTrailer } = await fetchSnapshot(entry, request.snapshots, request);
-  const alone = { seen: null, liveHash: null, sha256: contentSha256, hasTrailer, warnings: [] };
-  if (revision === null || (binaries === null && !isPinned)) return alone;
-  const { revision: inFile } = await readDatabaseEnd(request.to);
-  if (isPinned && inFile > revision) throw new SnapshotTooNew(inFile);
-  if (binaries === null || inFile >= revision) return alone;
+  const snapshotOnly = {
+    seen: null,
+    liveHash: null,
+    sha256: contentSha256,
+    hasTrailer,
+    warnings: [],
+  };
+  if (revision === null || (binaries === null && !isPinned)) return snapshotOnly;
+  const { revision: fileRevision } = await readDatabaseEnd(request.to);
+  if (isPinned && fileRevision > revision) throw new SnapshotTooNewError(fileRevision);
+  if (binaries === null || fileRevision >= revision) return snapshotOnly;
   const { digest, ...replayed } = await replay(legs, { ...request, hasTrailer }, binaries);
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
@@ -56,17 +65,22 @@ export async function fetchPlan(plan: RestorePlan, request: PlanFetch): Promise<
 }
 
 async function replay(
-  legs: readonly Leg[],
-  request: PlanFetch & { readonly hasTrailer: boolean },
+  legs: readonly ChangeRange[],
+  request: FetchPlanRequest & { readonly hasTrailer: boolean },
   binaries: EtcdBinaries,
 ) {
   const { to: file, backup, workDir, signal, onReplay, isToProve = false } = request;
-  const digests = new Map<Leg, string>();
+  const digests = new Map<ChangeRange, string>();
   const warnings: string[] = [];
-  const last: { seen: SeenSpan | null; liveHash: LiveHash | null } = { seen: null, liveHash: null };
+  const last: { seen: WriteTimeRange | null; liveHash: LiveHash | null } = {
+    seen: null,
+    liveHash: null,
+  };
   const firstRevision = legs[0]?.first ?? 0;
   async function* changes(): AsyncGenerator<StoredRevision> {
-    for await (const change of backup.changes(legs, (leg, digest) => digests.set(leg, digest))) {
+    for await (const change of backup.changes(legs, (range, digest) =>
+      digests.set(range, digest),
+    )) {
       last.seen = change.seen;
       if (change.liveHash && change.liveHash.revision >= firstRevision)
         last.liveHash = change.liveHash;
@@ -74,7 +88,7 @@ async function replay(
     }
   }
   const { replayChanges } = await import('./offline/replay-changes.ts');
-  const reached = await replayChanges({
+  const reachedRevision = await replayChanges({
     file,
     changes: changes(),
     workDir,
@@ -88,8 +102,10 @@ async function replay(
     onWarning: (message) => warnings.push(message),
     ...(onReplay === undefined ? {} : { onProgress: onReplay }),
   });
-  const wanted = legs.at(-1)?.last;
-  if (reached !== wanted)
-    throw new Error(`S26: the replay ended at revision ${reached}, not at ${wanted}.`);
+  const targetRevision = legs.at(-1)?.last;
+  if (reachedRevision !== targetRevision)
+    throw new Error(
+      `S26: the replay ended at revision ${reachedRevision}, not at ${targetRevision}.`,
+    );
   return { ...last, warnings, digest: [...digests.values()].join(' ') };
 }

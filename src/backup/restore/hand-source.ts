@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import type { SeenSpan } from '../../../machines/backup/chain.ts';
+import type { WriteTimeRange } from '../../../machines/backup/chain.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { PinnedSnapshot } from '../../../machines/facts.ts';
 import { textOf } from '../../errors/e2d-error.ts';
@@ -8,15 +8,15 @@ import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { unpackSnapshot } from '../formats/unpack-snapshot.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';
-import { followPlan, type Query } from '../snapshots/follow-plan.ts';
+import { type Query, runWithPlan } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { restoreBytes } from './disk-room.ts';
-import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
+import { restoreSpaceForEntry } from './disk-room.ts';
+import { type FetchPlanRequest, fetchPlan } from './fetch-plan.ts';
 import type { ClusterPeer } from './living-mates.ts';
 import type { SnapshotStatus } from './offline/snapshot-tool.ts';
-import { unreadableFile } from './offline/tool-failure.ts';
+import { unreadableFileError } from './offline/tool-failure.ts';
 import type { SnapshotFacts } from './receipt.ts';
-import { refuseNewer } from './refuse-newer.ts';
+import { refuseNewerSnapshot } from './refuse-newer.ts';
 
 /** Where the data comes from: the backup store, or a file. */
 export type ManualRestoreSource =
@@ -35,25 +35,27 @@ export interface RestoreProgressCallbacks {
   readonly onReplay: (revision: number) => void;
 }
 
-interface Taking extends RestoreProgressCallbacks, Pick<PlanFetch, 'to' | 'workDir' | 'signal'> {
+interface FetchSourceRequest
+  extends RestoreProgressCallbacks,
+    Pick<FetchPlanRequest, 'to' | 'workDir' | 'signal'> {
   readonly binaries: EtcdBinaries;
 }
 
-interface Taken {
+interface FetchedSource {
   /** The source, with the plan that was carried out. */
   readonly source: ManualRestoreSource;
   readonly sha256: string;
-  readonly changesUpTo: SeenSpan | null;
+  readonly changesUpTo: WriteTimeRange | null;
   readonly warnings: readonly string[];
 }
 
 /** Returns the disk space that a restore from a source needs. */
 export async function restoreSpaceBytes(source: ManualRestoreSource): Promise<number> {
   if (source.kind === 'store') {
-    return restoreBytes(source.plan.entry, { withChanges: source.plan.legs.length > 0 });
+    return restoreSpaceForEntry(source.plan.entry, { withChanges: source.plan.legs.length > 0 });
   }
   const { size } = await stat(source.path).catch((cause) => {
-    throw unreadableFile(source.path, textOf(cause), cause);
+    throw unreadableFileError(source.path, textOf(cause), cause);
   });
   return 2 * size;
 }
@@ -61,8 +63,8 @@ export async function restoreSpaceBytes(source: ManualRestoreSource): Promise<nu
 /** Writes the database of a source to a file, and checks it. */
 export async function fetchRestoreSource(
   source: ManualRestoreSource,
-  request: Taking,
-): Promise<Taken> {
+  request: FetchSourceRequest,
+): Promise<FetchedSource> {
   const scratch = { ...request, isScratch: true };
   if (source.kind === 'file') {
     // The original e2d overwrote longer snapshots with shorter ones without truncating the file.
@@ -72,8 +74,8 @@ export async function fetchRestoreSource(
     return { source, sha256, changesUpTo: null, warnings: [] };
   }
   const { snapshots, backup, query } = source;
-  return followPlan(backup, query, async (plan) => {
-    refuseNewer(plan.entry, request.binaries);
+  return runWithPlan(backup, query, async (plan) => {
+    refuseNewerSnapshot(plan.entry, request.binaries);
     const binaries = async () => request.binaries;
     const fetched = await fetchPlan(plan, { ...scratch, snapshots, backup, binaries });
     const warnings = [...plan.warnings, ...fetched.warnings];
@@ -92,7 +94,7 @@ export function recordedMembers(source: ManualRestoreSource): readonly ClusterPe
   return entry?.kind === 'e2d' ? entry.record.members : null;
 }
 
-export function factsOf(
+export function snapshotFactsOf(
   source: ManualRestoreSource,
   { id, sha256, revision }: PinnedSnapshot,
   { keys: rows, sizeBytes }: SnapshotStatus,

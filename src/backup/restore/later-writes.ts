@@ -1,7 +1,7 @@
-import type { HostSurvey } from '../../../machines/disk-facts.ts';
+import type { HostCheck } from '../../../machines/disk-facts.ts';
 import type { PinnedSnapshot } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { ChoiceRequest, ChosenSnapshot, Host } from '../../runtime/host.ts';
+import type { ChosenSnapshot, Host, SnapshotChoiceRequest } from '../../runtime/host.ts';
 
 /**
  * S15: chooses the data for a rebuild, and records where the local WAL ended beforehand. The
@@ -9,7 +9,7 @@ import type { ChoiceRequest, ChosenSnapshot, Host } from '../../runtime/host.ts'
  */
 export async function chooseRebuildSource(
   host: Host,
-  request: ChoiceRequest,
+  request: SnapshotChoiceRequest,
   signal: AbortSignal,
 ): Promise<ChosenSnapshot> {
   const logEnd = logEndIn(await host.surveyData());
@@ -21,7 +21,7 @@ export async function chooseRebuildSource(
  * S2: throws `E2D_DATA_AT_STAKE` if the local WAL has advanced since the data was chosen. The
  * cluster then had quorum, and may have acknowledged writes. The local etcd must be stopped first.
  */
-export function refuseLaterWrites(survey: HostSurvey, { logEnd }: PinnedSnapshot): void {
+export function refuseLaterWrites(survey: HostCheck, { logEnd }: PinnedSnapshot): void {
   const now = logEndIn(survey);
   // An earlier attempt has already moved the data aside.
   if (survey.data.kind === 'none') return;
@@ -36,7 +36,7 @@ export function refuseLaterWrites(survey: HostSurvey, { logEnd }: PinnedSnapshot
 }
 
 /** S1: throws `E2D_DISK` if the data cannot be inspected now. */
-function logEndIn({ data }: HostSurvey) {
+function logEndIn({ data }: HostCheck) {
   if (data.kind === 'unknown') {
     throw new E2dError(`Cannot find the end of this node's WAL: ${data.problem}.`, {
       code: 'E2D_DISK',

@@ -13,7 +13,7 @@ import { clientUrlAt, hostOf } from '../../runtime/host-of.ts';
 
 export type ClusterPeer = Omit<Member, 'learner'>;
 
-export interface Here {
+export interface LocalNode {
   readonly config: Pick<NodeConfig, 'urls' | 'tls'>;
   readonly identity: Pick<Identity, 'peerUrl'> | null;
 }
@@ -22,17 +22,20 @@ export interface Here {
  * Reads the member list from a member's database. Returns an empty list if the database is
  * unreadable, which may be the reason for the restore.
  */
-export async function membersOf(database: string): Promise<readonly ClusterPeer[]> {
+export async function readMembersOrEmpty(database: string): Promise<readonly ClusterPeer[]> {
   return readDatabaseMembers(database).catch(() => []);
 }
 
 /** Returns the members if this node's address is among them, and an empty list otherwise. */
-export function peersIfMember(members: readonly ClusterPeer[], here: Here): readonly ClusterPeer[] {
-  const isOurs = members.some((one) => isHere(one, here));
-  return isOurs ? withClientUrls(members, here.config.urls.clientAdvertise) : [];
+export function peersIfMember(
+  members: readonly ClusterPeer[],
+  localNode: LocalNode,
+): readonly ClusterPeer[] {
+  const includesLocalNode = members.some((one) => isLocalNode(one, localNode));
+  return includesLocalNode ? withClientUrls(members, localNode.config.urls.clientAdvertise) : [];
 }
 
-function isHere(member: ClusterPeer, { config: { urls }, identity }: Here): boolean {
+function isLocalNode(member: ClusterPeer, { config: { urls }, identity }: LocalNode): boolean {
   const clientUrl = urls.clientAdvertise;
   const known = [urls.peerAdvertise, identity?.peerUrl ?? urls.peerAdvertise];
   return known.some((peerUrl) => isNodeOfMember({ peerUrl, clientUrl }, member));
@@ -44,13 +47,13 @@ function isHere(member: ClusterPeer, { config: { urls }, identity }: Here): bool
  * remain.
  */
 export function peersLeftOut(
-  mates: readonly ClusterPeer[],
+  peers: readonly ClusterPeer[],
   restored: readonly { readonly peerUrl: string }[],
-  here: Here,
+  localNode: LocalNode,
 ): readonly string[] {
-  const isRestored = (mate: ClusterPeer) =>
-    restored.some(({ peerUrl }) => isListedAt(mate, peerUrl));
-  const leftOut = mates.filter((mate) => !isHere(mate, here) && !isRestored(mate));
+  const isRestored = (peer: ClusterPeer) =>
+    restored.some(({ peerUrl }) => isListedAt(peer, peerUrl));
+  const leftOut = peers.filter((peer) => !isLocalNode(peer, localNode) && !isRestored(peer));
   return [...new Set(leftOut.map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`))];
 }
 
@@ -71,7 +74,7 @@ export function withClientUrls(
   }));
 }
 
-interface Asking {
+interface PeerQueryOptions {
   readonly config: Pick<NodeConfig, 'tls'>;
   readonly signal: AbortSignal;
 }
@@ -89,22 +92,25 @@ const bounds = { timeoutMs: 1_000 };
  * if a different member responds.
  */
 async function queryPeerStatuses<T>(
-  mates: readonly ClusterPeer[],
-  { config, signal }: Asking,
-  gather: (answers: readonly Promise<PeerStatusResponse>[]) => Promise<T>,
+  peers: readonly ClusterPeer[],
+  { config, signal }: PeerQueryOptions,
+  collect: (responses: readonly Promise<PeerStatusResponse>[]) => Promise<T>,
 ): Promise<T> {
   const pool = createEndpointPool(await endpointTls(config.tls));
-  const ask = async ({ id, name }: ClusterPeer, url: string): Promise<PeerStatusResponse> => {
+  const queryStatus = async (
+    { id, name }: ClusterPeer,
+    url: string,
+  ): Promise<PeerStatusResponse> => {
     const endpoint = pool.at(url);
     const status = await endpoint.status({ ...bounds, signal });
     if (status.memberId === id) return { name, status, endpoint };
     throw new Error(`${url} belongs to member ${status.memberId}, not ${id}`);
   };
-  const asked = mates.flatMap((mate) => mate.clientUrls.map((url) => ask(mate, url)));
-  const gathered = await gather(asked);
+  const queries = peers.flatMap((peer) => peer.clientUrls.map((url) => queryStatus(peer, url)));
+  const collected = await collect(queries);
   pool.close();
   signal.throwIfAborted();
-  return gathered;
+  return collected;
 }
 
 /**
@@ -113,18 +119,18 @@ async function queryPeerStatuses<T>(
  */
 export async function fetchCurrentMembers(
   members: readonly ClusterPeer[],
-  asking: Asking & Pick<Here, 'config'>,
+  options: PeerQueryOptions & Pick<LocalNode, 'config'>,
 ): Promise<readonly ClusterPeer[]> {
   if (members.length === 0) return members;
-  const { config, signal } = asking;
-  const listOf = async (answer: Promise<PeerStatusResponse>) => {
-    const { endpoint } = await answer;
+  const { config, signal } = options;
+  const listOf = async (response: Promise<PeerStatusResponse>) => {
+    const { endpoint } = await response;
     return (await endpoint.memberList({ ...bounds, signal, linearizable: false })).members;
   };
   return queryPeerStatuses(
     withClientUrls(members, config.urls.clientAdvertise),
-    asking,
-    (answers) => Promise.any(answers.map(listOf)).catch(() => members),
+    options,
+    (responses) => Promise.any(responses.map(listOf)).catch(() => members),
   );
 }
 
@@ -132,21 +138,21 @@ export async function fetchCurrentMembers(
  * S2: throws `E2D_DATA_AT_STAKE` if any of these members responds. It has data, whatever gossip
  * says.
  */
-export async function refuseWhileMembersAnswer(
+export async function refuseWhileMembersRespond(
   members: readonly ClusterPeer[],
-  { endpoints, clientUrl, signal }: AskingFrom,
+  { endpoints, clientUrl, signal }: MemberProbeDeps,
 ): Promise<void> {
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     withClientUrls(members, clientUrl).flatMap(({ id, name, clientUrls }) =>
       clientUrls.map(async (url) =>
-        (await mayAnswerAs(id, endpoints.at(url), signal)) ? name || `${id} at ${url}` : null,
+        (await mayRespondAs(id, endpoints.at(url), signal)) ? name || `${id} at ${url}` : null,
       ),
     ),
   );
-  const alive = [...new Set(answers.filter((name) => name !== null))];
-  if (alive.length === 0) return;
+  const responding = [...new Set(responses.filter((name) => name !== null))];
+  if (responding.length === 0) return;
   throw new E2dError(
-    `Members of the snapshot's cluster are still responding: ${alive.join(', ')}.`,
+    `Members of the snapshot's cluster are still responding: ${responding.join(', ')}.`,
     {
       code: 'E2D_DATA_AT_STAKE',
       remedy:
@@ -156,7 +162,7 @@ export async function refuseWhileMembersAnswer(
   );
 }
 
-export interface AskingFrom {
+export interface MemberProbeDeps {
   readonly endpoints: EndpointPool;
   /** This node's client URL. Other members are assumed to use the same port by default. */
   readonly clientUrl: string;
@@ -164,16 +170,16 @@ export interface AskingFrom {
 }
 
 /** S1: an etcd that rejects this node's credentials could be any member. */
-async function mayAnswerAs(
+async function mayRespondAs(
   memberId: MemberId,
   endpoint: EtcdEndpoint,
   signal: AbortSignal,
 ): Promise<boolean> {
   try {
     return (await endpoint.status({ signal, timeoutMs: 1_000 })).memberId === memberId;
-  } catch (problem) {
-    const fault = toEtcdFault(problem);
-    return isCertificateError(fault) || isEtcdAuthError(fault);
+  } catch (error) {
+    const etcdError = toEtcdFault(error);
+    return isCertificateError(etcdError) || isEtcdAuthError(etcdError);
   }
 }
 
@@ -183,18 +189,20 @@ async function mayAnswerAs(
  * first.
  */
 export async function refuseWhileServing(
-  mates: readonly ClusterPeer[],
-  asking: Asking,
+  peers: readonly ClusterPeer[],
+  options: PeerQueryOptions,
 ): Promise<void> {
-  if (mates.length === 0) return;
-  const settled = await queryPeerStatuses(mates, asking, (answers) => Promise.allSettled(answers));
-  const answers = settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-  const names = [...new Set(answers.map(({ name }) => name))].sort();
-  const isMajority = names.length >= quorumOf(new Set(mates.map(({ id }) => id)).size);
-  if (!isMajority && !answers.some(({ status }) => status.leaderId !== null)) return;
-  const serve = names.length === 1 ? 'serves' : 'serve';
+  if (peers.length === 0) return;
+  const settled = await queryPeerStatuses(peers, options, (responses) =>
+    Promise.allSettled(responses),
+  );
+  const responses = settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  const names = [...new Set(responses.map(({ name }) => name))].sort();
+  const isMajority = names.length >= quorumOf(new Set(peers.map(({ id }) => id)).size);
+  if (!isMajority && !responses.some(({ status }) => status.leaderId !== null)) return;
+  const verb = names.length === 1 ? 'serves' : 'serve';
   throw new E2dError(
-    `Nothing was restored: ${joinWithAnd(names)} still ${serve} this node's cluster, so a ` +
+    `Nothing was restored: ${joinWithAnd(names)} still ${verb} this node's cluster, so a ` +
       'restore here would create a second cluster (S2).',
     {
       code: 'E2D_DATA_AT_STAKE',

@@ -19,13 +19,17 @@ export interface ManualPlanRequest {
  * covers the snapshot, the members and the revision bump. Nodes that differ in any of these form
  * different clusters, and reject each other.
  */
-export function handPlan({ token, members, snapshot }: ManualPlanRequest): BootstrapPlan {
+export function manualRestorePlanFor({
+  token,
+  members,
+  snapshot,
+}: ManualPlanRequest): BootstrapPlan {
   const planned = [...members]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, peerUrl }) => ({ nodeId: nodeIdOf(token, name), name, peerUrl }));
   const lines = planned.map(({ name, peerUrl }) => `${name} ${peerUrl}`);
-  const raised = snapshot.jumps === undefined ? [] : [`${snapshot.jumps} jumps`];
-  const id = `${token}-${digestOf([...lines, snapshot.sha256, ...raised].join('\n'))}`;
+  const revisionBump = snapshot.jumps === undefined ? [] : [`${snapshot.jumps} jumps`];
+  const id = `${token}-${digestOf([...lines, snapshot.sha256, ...revisionBump].join('\n'))}`;
   return { id, coordinator: planned[0]?.nodeId ?? '', members: planned, snapshot };
 }
 
@@ -48,9 +52,9 @@ export function withManualRevisionBump(
 ): PinnedSnapshot {
   const isNew = (entry: SnapshotEntry) =>
     entry.kind === 'e2d' && entry.record.lineage.startsWith(`${token}-`);
-  const own = members.length > 1 || ownRevision === null ? [] : [ownRevision];
-  const seen = [...revisionsOf(entries.filter((entry) => !isNew(entry))), ...own];
-  return { ...snapshot, ...jumpsBeyond(seen, snapshot) };
+  const ownRevisions = members.length > 1 || ownRevision === null ? [] : [ownRevision];
+  const seenRevisions = [...revisionsOf(entries.filter((entry) => !isNew(entry))), ...ownRevisions];
+  return { ...snapshot, ...jumpsBeyond(seenRevisions, snapshot) };
 }
 
 function nodeIdOf(token: string, name: string): string {

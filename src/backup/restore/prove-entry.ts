@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LiveHash } from '../../../machines/backup/chain.ts';
-import { defectOf, isOfNewerEtcd } from '../../../machines/backup/defects.ts';
+import { defectOf, needsNewerEtcd } from '../../../machines/backup/defects.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record.ts';
@@ -9,21 +9,21 @@ import type { Clock } from '../../clock/clock.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
-import { proofKey } from '../catalogue/layout.ts';
-import { storedProof } from '../catalogue/snapshot-record.ts';
-import { BrokenChain } from '../chain/broken-chain.ts';
+import { restoreTestKey } from '../catalogue/layout.ts';
+import { toStoredRestoreTest } from '../catalogue/snapshot-record.ts';
+import { BrokenChangeLogError } from '../chain/broken-chain.ts';
 import { BackupReader } from '../snapshots/backup-reader.ts';
 import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import { jsonBody } from '../store/source.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';
-import { contentBytesOf, replaySpaceBytes, requireRoom } from './disk-room.ts';
-import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
-import { planToTest } from './plan-to-test.ts';
-import { refuseNewer } from './refuse-newer.ts';
-import { isDamage, retryOnCorruptDownload } from './steady-fault.ts';
+import { contentBytesOf, replaySpaceBytes, requireDiskSpace } from './disk-room.ts';
+import { type FetchPlanRequest, fetchPlan } from './fetch-plan.ts';
+import { planRestoreTest } from './plan-to-test.ts';
+import { refuseNewerSnapshot } from './refuse-newer.ts';
+import { isCorruptionError, retryOnCorruptDownload } from './steady-fault.ts';
 
-export interface ProofParts {
+export interface RestoreTestDeps {
   readonly snapshots: OpenSnapshots;
   /** An empty directory, usually on etcd's disk. */
   readonly workDir: string;
@@ -34,8 +34,8 @@ export interface ProofParts {
 }
 
 /** etcd preallocates the current WAL segment and the next one. */
-const logBytes = 2 * 64 * 2 ** 20;
-const mostSecondsLater = 30;
+const walBytes = 2 * 64 * 2 ** 20;
+const maxOffsetSeconds = 30;
 
 /**
  * Runs a restore test, from the download to a serving etcd, and stores the result with the
@@ -44,28 +44,35 @@ const mostSecondsLater = 30;
  */
 export async function restoreTestEntry(
   entry: SnapshotEntry,
-  parts: ProofParts,
+  parts: RestoreTestDeps,
 ): Promise<RestoreTestRecord> {
-  if (isOfNewerEtcd(entry, parts.binaries.version)) refuseNewer(entry, parts.binaries);
+  if (needsNewerEtcd(entry, parts.binaries.version)) refuseNewerSnapshot(entry, parts.binaries);
   await requireRestoreTestSpace(entry, parts.workDir);
-  const proof = await outcomeOf(entry, parts);
+  const proof = await testWithFallback(entry, parts);
   // The latest result wins, so an inconclusive test must not clear an earlier failure.
-  const isMoot = proof.outcome === 'inconclusive' && defectOf(entry) !== null;
-  if (entry.kind === 'e2d' && !isMoot) await storeProof(entry.id, proof, parts);
+  const keepsEarlierFailure = proof.outcome === 'inconclusive' && defectOf(entry) !== null;
+  if (entry.kind === 'e2d' && !keepsEarlierFailure)
+    await storeRestoreTestResult(entry.id, proof, parts);
   return proof;
 }
 
 /** A result's name has a resolution of one second, so another test may have taken it. */
-async function storeProof(id: string, proof: RestoreTestRecord, parts: ProofParts): Promise<void> {
+async function storeRestoreTestResult(
+  id: string,
+  proof: RestoreTestRecord,
+  parts: RestoreTestDeps,
+): Promise<void> {
   const { snapshots, clock, signal } = parts;
   const nowMs = clock.wallTime().getTime();
-  for (let later = 0; ; later += 1) {
+  for (let offsetSeconds = 0; ; offsetSeconds += 1) {
     try {
-      const key = proofKey(id, nowMs + later * 1_000);
-      await snapshots.catalogue.store.objects.create(key, jsonBody(storedProof(proof)), { signal });
+      const key = restoreTestKey(id, nowMs + offsetSeconds * 1_000);
+      await snapshots.catalogue.store.objects.create(key, jsonBody(toStoredRestoreTest(proof)), {
+        signal,
+      });
       return;
     } catch (problem) {
-      if (!isAlreadyExistsError(problem) || later >= mostSecondsLater) throw problem;
+      if (!isAlreadyExistsError(problem) || offsetSeconds >= maxOffsetSeconds) throw problem;
     }
   }
 }
@@ -75,31 +82,34 @@ async function storeProof(id: string, proof: RestoreTestRecord, parts: ProofPart
  * rewrite its database, as defragmentation does, and to keep writing its WAL.
  */
 function requireRestoreTestSpace(entry: SnapshotEntry, folder: string): Promise<void> {
-  return requireRoom({
+  return requireDiskSpace({
     directory: folder,
     // The snapshot content, the databases built from it, and the scratch etcd's WAL.
     bytes: replaySpaceBytes(contentBytesOf(entry)),
-    reserveBytes: reserveFor(entry),
+    reserveBytes: reserveBytesFor(entry),
     operation: 'a restore test',
   });
 }
 
-function reserveFor(entry: SnapshotEntry): number {
-  return contentBytesOf(entry) + logBytes;
+function reserveBytesFor(entry: SnapshotEntry): number {
+  return contentBytesOf(entry) + walBytes;
 }
 
 /** Tests the snapshot with its changes. If that test cannot finish, tests the snapshot alone. */
-async function outcomeOf(entry: SnapshotEntry, parts: ProofParts): Promise<RestoreTestRecord> {
-  const stamp = {
+async function testWithFallback(
+  entry: SnapshotEntry,
+  parts: RestoreTestDeps,
+): Promise<RestoreTestRecord> {
+  const header = {
     version: 1 as const,
     provenAt: utcSeconds(parts.clock.wallTime().getTime()),
     etcdVersion: parts.binaries.version,
   };
-  const whole = await attempt(entry, parts, fetchForRestoreTest);
-  if (whole.isFinal) return { ...stamp, ...whole.found };
-  const { found } = await attempt(entry, parts, fetchAlone);
-  if (found.outcome === 'failed') return { ...stamp, ...found };
-  return { ...stamp, ...found, withoutChanges: whole.found.sentence };
+  const withChanges = await attempt(entry, parts, fetchForRestoreTest);
+  if (withChanges.isFinal) return { ...header, ...withChanges.found };
+  const { found } = await attempt(entry, parts, fetchSnapshotOnly);
+  if (found.outcome === 'failed') return { ...header, ...found };
+  return { ...header, ...found, withoutChanges: withChanges.found.sentence };
 }
 
 interface Attempt {
@@ -111,7 +121,7 @@ interface Attempt {
 /** Rejects only for an error of the environment. */
 async function attempt(
   entry: SnapshotEntry,
-  { snapshots, workDir, clock, binaries, signal, onProgress }: ProofParts,
+  { snapshots, workDir, clock, binaries, signal, onProgress }: RestoreTestDeps,
   fetchFor: typeof fetchForRestoreTest,
 ): Promise<Attempt> {
   const file = join(workDir, 'content');
@@ -134,17 +144,23 @@ async function attempt(
   } catch (problem) {
     signal.throwIfAborted();
     if (isEnvironmentError(problem)) throw problem;
-    const nothing = { keys: null, revision: null, rtoMs: null };
-    if (isDamage(problem)) {
-      return { found: { outcome: 'failed', sentence: problem.message, ...nothing }, isFinal: true };
+    const emptyResult = { keys: null, revision: null, rtoMs: null };
+    if (isCorruptionError(problem)) {
+      return {
+        found: { outcome: 'failed', sentence: problem.message, ...emptyResult },
+        isFinal: true,
+      };
     }
     const sentence = `The restore test stopped with an error: ${textOf(problem).replace(/\.$/, '')}.`;
     // A bug in e2d must not make a restore skip a snapshot that may be sound.
-    return { found: { outcome: 'inconclusive', sentence, ...nothing }, isFinal: false };
+    return { found: { outcome: 'inconclusive', sentence, ...emptyResult }, isFinal: false };
   }
 }
 
-async function fetchAlone(entry: SnapshotEntry, request: ProofFetch): Promise<ToProve> {
+async function fetchSnapshotOnly(
+  entry: SnapshotEntry,
+  request: RestoreTestFetchRequest,
+): Promise<RestoreTestInput> {
   const { hasTrailer } = await fetchSnapshot(entry, request.snapshots, request);
   return { hasTrailer, hashKv: recordedHashOf(entry), problem: null };
 }
@@ -154,9 +170,10 @@ function recordedHashOf(entry: SnapshotEntry): LiveHash | null {
   return record?.hashKv ? { ...record.hashKv, etcdVersion: record.etcdVersion } : null;
 }
 
-type ProofFetch = Omit<PlanFetch, 'backup' | 'binaries'> & Pick<ProofParts, 'binaries'>;
+type RestoreTestFetchRequest = Omit<FetchPlanRequest, 'backup' | 'binaries'> &
+  Pick<RestoreTestDeps, 'binaries'>;
 
-interface ToProve {
+interface RestoreTestInput {
   readonly hasTrailer: boolean;
   /** The latest hash of the live keys that was recorded. */
   readonly hashKv: LiveHash | null;
@@ -165,25 +182,28 @@ interface ToProve {
 }
 
 /** Builds what a restore would build from this snapshot, and reports any refusal of the planner. */
-async function fetchForRestoreTest(entry: SnapshotEntry, request: ProofFetch): Promise<ToProve> {
-  if (entry.kind !== 'e2d') return fetchAlone(entry, request);
+async function fetchForRestoreTest(
+  entry: SnapshotEntry,
+  request: RestoreTestFetchRequest,
+): Promise<RestoreTestInput> {
+  if (entry.kind !== 'e2d') return fetchSnapshotOnly(entry, request);
   const backup = await BackupReader.open(request.snapshots, request);
-  const { plan, problem } = await planToTest(entry, backup);
+  const { plan, problem } = await planRestoreTest(entry, backup);
   const binaries = async () => request.binaries;
-  const testing = {
+  const planRequest = {
     ...request,
     backup,
     binaries,
     isToProve: true,
-    reserveBytes: reserveFor(entry),
+    reserveBytes: reserveBytesFor(entry),
   };
   try {
-    const { hasTrailer, liveHash } = await fetchPlan(plan, testing);
+    const { hasTrailer, liveHash } = await fetchPlan(plan, planRequest);
     return { hasTrailer, hashKv: liveHash ?? recordedHashOf(entry), problem };
   } catch (thrown) {
     // A broken change log does not mean that the snapshot is bad.
-    if (!(thrown instanceof BrokenChain)) throw thrown;
+    if (!(thrown instanceof BrokenChangeLogError)) throw thrown;
     await rm(request.to, { force: true });
-    return { ...(await fetchAlone(entry, request)), problem: thrown.message };
+    return { ...(await fetchSnapshotOnly(entry, request)), problem: thrown.message };
   }
 }

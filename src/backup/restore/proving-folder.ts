@@ -12,7 +12,7 @@ export function restoreTestDirOf(stateDir: string): string {
  * two copies of the database, on etcd's disk. The caller must hold the state dir lock.
  */
 export async function clearRestoreTestDir(stateDir: string): Promise<void> {
-  const folder = restoreTestDirOf(stateDir);
-  await removeStaleScratch(folder);
-  await rm(folder, { recursive: true, force: true });
+  const directory = restoreTestDirOf(stateDir);
+  await removeStaleScratch(directory);
+  await rm(directory, { recursive: true, force: true });
 }

@@ -5,10 +5,10 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import type { Log } from '../../log/create-log.ts';
-import type { ChosenEtcd } from '../../member/chosen-etcd.ts';
-import type { ChoiceRequest, ChosenSnapshot, Host } from '../../runtime/host.ts';
+import type { EtcdSelector } from '../../member/chosen-etcd.ts';
+import type { ChosenSnapshot, Host, SnapshotChoiceRequest } from '../../runtime/host.ts';
 import type { StoreManager } from '../snapshots/manager.ts';
-import { storeOf } from '../snapshots/store-of.ts';
+import { requireBackupStore } from '../snapshots/store-of.ts';
 import { chooseOwnData, fetchAhead, fetchPlanned } from './choose-snapshot.ts';
 import { refuseDataInPlace } from './data-in-place.ts';
 import type { ReceiptManager } from './receipt-manager.ts';
@@ -16,12 +16,12 @@ import type { RestoreStaging } from './staging.ts';
 import { resumeTakingBack, takeDataBack } from './take-back.ts';
 import { chooseForRequest, refuseWritesAfterCopy } from './version-copy.ts';
 
-interface RestoreHostParts {
+interface RestoreHostDeps {
   readonly config: NodeConfig;
   readonly clock: Clock;
   readonly log: Log;
   readonly endpoints: EndpointPool;
-  readonly chosen: ChosenEtcd;
+  readonly chosen: EtcdSelector;
   readonly disk: Pick<Host, 'readIdentity' | 'surveyData' | 'rememberMember'>;
   readonly staging: RestoreStaging;
   readonly receipts: ReceiptManager;
@@ -29,9 +29,9 @@ interface RestoreHostParts {
 }
 
 /** The part of the host that downloads, stages and installs a snapshot, and undoes a restore. */
-export function realRestoreHost(parts: RestoreHostParts) {
+export function realRestoreHost(parts: RestoreHostDeps) {
   const { config, clock, chosen, disk, staging, receipts } = parts;
-  const noteUndone = async (owner: DataOwner) => {
+  const recordUndo = async (owner: DataOwner) => {
     await chosen.followData();
     await disk.rememberMember(owner);
     return owner;
@@ -39,8 +39,12 @@ export function realRestoreHost(parts: RestoreHostParts) {
   return {
     chooseSnapshot: (request, signal) => choose(parts, request, signal),
     async fetchAhead(lineages, signal) {
-      await freeStaging(parts, null);
-      return fetchAhead({ ...(await openFor(parts, lineages, signal)), staging, signal });
+      await cleanStaging(parts, null);
+      return fetchAhead({
+        ...(await openStoreForLineages(parts, lineages, signal)),
+        staging,
+        signal,
+      });
     },
     stageSnapshot: (plan, signal) => stage(parts, plan, signal),
     hasStaged: (plan) => staging.hasStaged(plan),
@@ -51,21 +55,21 @@ export function realRestoreHost(parts: RestoreHostParts) {
       const status = await etcd.status().catch(() => null);
       if (status !== null) await receipts.conclude(record, status);
     },
-    takeDataBack: async () => noteUndone(await takeDataBack(config.dataDir, clock.wallTime())),
+    takeDataBack: async () => recordUndo(await takeDataBack(config.dataDir, clock.wallTime())),
     async resumeTakingBack() {
       const owner = await resumeTakingBack(config.dataDir);
-      return owner && noteUndone(owner);
+      return owner && recordUndo(owner);
     },
   } satisfies Partial<Host>;
 }
 
 async function choose(
-  parts: RestoreHostParts,
-  { order, lineages, foundFit }: ChoiceRequest,
+  parts: RestoreHostDeps,
+  { order, lineages, foundFit }: SnapshotChoiceRequest,
   signal: AbortSignal,
 ): Promise<ChosenSnapshot> {
   const { config, clock, log, endpoints, chosen: etcd, disk, staging, receipts } = parts;
-  await freeStaging(parts, null);
+  await cleanStaging(parts, null);
   const local = { dataDir: config.dataDir, staging, signal };
   if (order?.kind === 'rebuild' && order.snapshotId === null) {
     const binaries = await etcd.programs(signal);
@@ -75,8 +79,8 @@ async function choose(
   }
   const choice = await chooseForRequest(order, {
     ...local,
-    ...(await openFor(parts, lineages, signal)),
-    memory: storeOf(parts).memory,
+    ...(await openStoreForLineages(parts, lineages, signal)),
+    memory: requireBackupStore(parts).memory,
     clientUrl: config.urls.clientAdvertise,
     endpoints,
     foundFit,
@@ -89,15 +93,19 @@ async function choose(
 }
 
 /** Opens the backup store to select a snapshot for a cluster with these lineages. */
-async function openFor(parts: RestoreHostParts, lineages: readonly string[], signal: AbortSignal) {
-  const manager = storeOf(parts);
+async function openStoreForLineages(
+  parts: RestoreHostDeps,
+  lineages: readonly string[],
+  signal: AbortSignal,
+) {
+  const manager = requireBackupStore(parts);
   const snapshots = await manager.open();
   const seeker = await manager.seeker(lineages, signal);
   return { snapshots, seeker, newestSeen: (await manager.memory.newest())?.id ?? null };
 }
 
 async function stage(
-  parts: RestoreHostParts,
+  parts: RestoreHostDeps,
   plan: BootstrapPlan,
   signal: AbortSignal,
 ): Promise<void> {
@@ -106,25 +114,29 @@ async function stage(
   const name = plan.members.find((member) => member.peerUrl === peerUrl)?.name ?? '';
   refuseDataInPlace(await disk.surveyData(), plan, config.dataDir);
   if (await staging.hasStaged(plan)) return;
-  await freeStaging(parts, plan);
+  await cleanStaging(parts, plan);
   if (!(await staging.hasContent(plan.snapshot?.sha256 ?? ''))) {
-    await fetchPlanned(plan, { staging, snapshots: await storeOf(parts).open(), signal });
+    await fetchPlanned(plan, {
+      staging,
+      snapshots: await requireBackupStore(parts).open(),
+      signal,
+    });
   }
   await staging.stage({ plan, name, peerUrl }, { signal });
 }
 
 /** S4: removes staged files, except those of `plan` and of the plan that binds this node. */
-async function freeStaging(
-  { disk, staging }: RestoreHostParts,
+async function cleanStaging(
+  { disk, staging }: RestoreHostDeps,
   plan: BootstrapPlan | null,
 ): Promise<void> {
-  const bound = (await disk.readIdentity())?.plan?.plan ?? null;
-  await staging.makeRoom([plan, bound], plan?.snapshot?.sha256);
+  const committedPlan = (await disk.readIdentity())?.plan?.plan ?? null;
+  await staging.removeAllExcept([plan, committedPlan], plan?.snapshot?.sha256);
 }
 
 /** Checks the disk once more before data is moved, and does not rely on the state of the chart. */
 async function install(
-  { config, disk, staging, receipts, snapshots }: RestoreHostParts,
+  { config, disk, staging, receipts, snapshots }: RestoreHostDeps,
   plan: BootstrapPlan,
 ): Promise<{ readonly movedTo: string | null }> {
   const [identity, survey] = await Promise.all([disk.readIdentity(), disk.surveyData()]);

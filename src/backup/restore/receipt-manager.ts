@@ -5,11 +5,11 @@ import type { Clock } from '../../clock/clock.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { type RestoreReceipt, readReceipt, receiptPath, writeReceipt } from './receipt.ts';
 
-export interface ReceiptManagerParts {
+export interface ReceiptManagerDeps {
   readonly stateDir: string;
   readonly clock: Pick<Clock, 'wallTime'>;
   /** Called if a receipt cannot be written. This does not fail the restore. */
-  readonly onProblem: (sentence: string) => void;
+  readonly onProblem: (message: string) => void;
 }
 
 export interface Installed {
@@ -30,11 +30,11 @@ export interface Installed {
  * restore may have exited long before.
  */
 export class ReceiptManager {
-  readonly #parts: ReceiptManagerParts;
+  readonly #parts: ReceiptManagerDeps;
   #leftBehind: RestoreReceipt['leftBehind'] = null;
   #warnings: readonly string[] = [];
 
-  constructor(parts: ReceiptManagerParts) {
+  constructor(parts: ReceiptManagerDeps) {
     this.#parts = parts;
   }
 
@@ -54,15 +54,15 @@ export class ReceiptManager {
     if (snapshot === undefined) return;
     const movedAside = movedTo === null ? [] : [movedTo];
     // The command wrote a receipt before moving any data, and was then interrupted.
-    const begun = snapshot.isByHand ? await readReceipt(this.#parts.stateDir, lineage) : null;
-    if (begun !== null) {
+    const existing = snapshot.isByHand ? await readReceipt(this.#parts.stateDir, lineage) : null;
+    if (existing !== null) {
       const installed = { installedAt: this.#now(), movedTo };
-      return this.#write({ ...begun, ...installed, writtenAt: this.#now(), movedAside });
+      return this.#write({ ...existing, ...installed, writtenAt: this.#now(), movedAside });
     }
     const { id, revision, replaces, isRebuild, copy } = snapshot;
     const kind = isRebuild ? 'rebuild' : replaces === undefined ? 'approve' : 'goBack';
-    const fresh = kind === 'goBack' && coordinator === nodeId ? secured : null;
-    const told = coordinator === nodeId ? this.#leftBehind : null;
+    const safetySnapshot = kind === 'goBack' && coordinator === nodeId ? secured : null;
+    const discarded = coordinator === nodeId ? this.#leftBehind : null;
     await this.#write({
       version: 1,
       kind,
@@ -71,9 +71,12 @@ export class ReceiptManager {
       source: { name: isOwnData(id) ? `data of ${node}` : id, revision, lineage: null },
       before: { lineage: replaces ?? null, clusterId },
       after: { lineage, clusterId: null, revision: null },
-      leftBehind: told && { ...told, to: Math.max(told.to, fresh?.revision ?? 0) },
+      leftBehind: discarded && {
+        ...discarded,
+        to: Math.max(discarded.to, safetySnapshot?.revision ?? 0),
+      },
       ...(copy && { copy }),
-      freshSnapshot: fresh?.id ?? null,
+      freshSnapshot: safetySnapshot?.id ?? null,
       movedAside,
       ...(coordinator === nodeId && this.#warnings.length > 0 && { warnings: [...this.#warnings] }),
     });
@@ -88,12 +91,12 @@ export class ReceiptManager {
     { lineage, parent }: ClusterRecord,
     { clusterId, revision }: Pick<MemberStatus, 'clusterId' | 'revision'>,
   ): Promise<void> {
-    const begun = await readReceipt(this.#parts.stateDir, lineage);
-    if (begun === null) return;
-    const { source, before } = begun;
+    const existing = await readReceipt(this.#parts.stateDir, lineage);
+    if (existing === null) return;
+    const { source, before } = existing;
     const from = source.lineage ?? parent?.lineage ?? null;
     await this.#write({
-      ...begun,
+      ...existing,
       writtenAt: this.#now(),
       source: { ...source, lineage: from },
       before: { ...before, lineage: before.lineage ?? from },
@@ -109,8 +112,8 @@ export class ReceiptManager {
 
   async #write(receipt: RestoreReceipt): Promise<void> {
     const { stateDir, onProblem } = this.#parts;
-    await writeReceipt(stateDir, receipt).catch((problem) =>
-      onProblem(`Cannot write the restore receipt: ${textOf(problem)}.`),
+    await writeReceipt(stateDir, receipt).catch((error) =>
+      onProblem(`Cannot write the restore receipt: ${textOf(error)}.`),
     );
   }
 

@@ -38,7 +38,7 @@ const receiptSchema = z.object({
 export type RestoreReceipt = Readonly<z.infer<typeof receiptSchema>>;
 
 /** The original format of a manual restore's receipt. Parsing it keeps all of its fields. */
-const firstSchema = z.looseObject({
+const legacyReceiptSchema = z.looseObject({
   version: z.literal(1),
   plan: z.looseObject({ id: z.string() }),
   snapshot: z.looseObject({ id: z.string(), revision: z.number(), lineage: text }),
@@ -52,10 +52,10 @@ const firstSchema = z.looseObject({
 const anyReceiptSchema = z.union([
   // A manual restore's receipt has additional fields, which are kept.
   receiptSchema.loose(),
-  firstSchema.transform((first): RestoreReceipt => {
-    const { plan, snapshot, name, begunAt, installedAt, movedTo, replacedIdentity } = first;
+  legacyReceiptSchema.transform((legacy): RestoreReceipt => {
+    const { plan, snapshot, name, begunAt, installedAt, movedTo, replacedIdentity } = legacy;
     return {
-      ...first,
+      ...legacy,
       kind: 'byHand',
       writtenAt: installedAt ?? begunAt,
       node: name,

@@ -7,13 +7,13 @@ import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
  * Refuses a snapshot from a newer etcd. An older etcd would start on the data and fail, or worse.
  * @throws E2dError `E2D_SNAPSHOT_NEWER`, which does not mean that the snapshot is bad.
  */
-export function refuseNewer(
+export function refuseNewerSnapshot(
   entry: SnapshotEntry,
   { version }: Pick<EtcdBinaries, 'version'>,
 ): void {
-  const obstacle = snapshotVersionBlocker(entry, version);
-  if (obstacle === null) return;
-  throw new E2dError(`Cannot restore snapshot ${entry.id} on this node: ${obstacle}`, {
+  const blocker = snapshotVersionBlocker(entry, version);
+  if (blocker === null) return;
+  throw new E2dError(`Cannot restore snapshot ${entry.id} on this node: ${blocker}`, {
     code: 'E2D_SNAPSHOT_NEWER',
     remedy: "Select the snapshot's etcd version with --etcd-version.",
   });

@@ -14,7 +14,7 @@ import type { NodeResources } from '../../runtime/resources.ts';
  * How long to wait for other nodes. This is enough to find all running ones, because gossip
  * contacts the bootstrap addresses immediately.
  */
-const meetWithinMs = 3_000;
+const peerDiscoveryTimeoutMs = 3_000;
 
 /**
  * S2, S7: throws `E2D_DATA_AT_STAKE` if starting this manually restored node would create a second
@@ -31,24 +31,24 @@ export async function refuseSecondCluster({
   const plan = manualRestorePlan(identity);
   if (identity === null || plan === null || gossip === null) return;
   const { clusterId = null } = (await host.readOwner()) ?? {};
-  const isRival = (peer: Peer) => isRivalOf({ identity, plan, clusterId }, peer);
-  const met = gossip.peers$().pipe(
-    filter((peers) => peers.some(isRival) || peers.length >= config.requiredSize - 1),
-    timeout({ first: meetWithinMs, scheduler, with: () => of([]) }),
+  const isConflicting = (peer: Peer) => isRivalOf({ identity, plan, clusterId }, peer);
+  const discovered$ = gossip.peers$().pipe(
+    filter((peers) => peers.some(isConflicting) || peers.length >= config.requiredSize - 1),
+    timeout({ first: peerDiscoveryTimeoutMs, scheduler, with: () => of([]) }),
   );
-  const rivals = (await firstValueFrom(met)).filter(isRival);
-  if (rivals.length === 0) return;
-  const names = joinWithAnd(rivals.map(({ name }) => name));
-  const isOne = rivals.length === 1;
-  const why = rivals.some((peer) => servesReplaced(peer, plan))
+  const conflictingPeers = (await firstValueFrom(discovered$)).filter(isConflicting);
+  if (conflictingPeers.length === 0) return;
+  const names = joinWithAnd(conflictingPeers.map(({ name }) => name));
+  const isSingular = conflictingPeers.length === 1;
+  const reason = conflictingPeers.some((peer) => servesReplaced(peer, plan))
     ? `to replace lineage ${plan.snapshot?.replaces}, which ${names} still ` +
-      `${isOne ? 'serves' : 'serve'}`
+      `${isSingular ? 'serves' : 'serve'}`
     : identity.parentLineage === undefined
       ? `as a separate cluster, from a snapshot of unknown origin, and ${names} ` +
-        `${isOne ? 'is' : 'are'} already serving`
-      : `as a separate cluster, and so ${isOne ? 'was' : 'were'} ${names}, from the same snapshot`;
+        `${isSingular ? 'is' : 'are'} already serving`
+      : `as a separate cluster, and so ${isSingular ? 'was' : 'were'} ${names}, from the same snapshot`;
   throw new E2dError(
-    `Refusing to start a second cluster (S2). This node was restored manually ${why}.`,
+    `Refusing to start a second cluster (S2). This node was restored manually ${reason}.`,
     {
       code: 'E2D_DATA_AT_STAKE',
       remedy:
@@ -71,12 +71,12 @@ export async function refuseNeedlessRebuild({
   const { stage, plan } = identity?.plan ?? {};
   const { isRebuild, replaces } = plan?.snapshot ?? {};
   if (stage !== 'launched' || !isRebuild || identity?.memberId !== null) return;
-  const mates = (gossip?.peers() ?? []).filter(({ lineage }) => lineage === replaces);
-  const asked = mates.map(async ({ name, clientUrl, clusterId }) => {
+  const formerPeers = (gossip?.peers() ?? []).filter(({ lineage }) => lineage === replaces);
+  const probes = formerPeers.map(async ({ name, clientUrl, clusterId }) => {
     await requireQuorumOf(clusterId, endpoints.at(clientUrl), { timeoutMs: 1_000 });
     return name;
   });
-  const serving = await Promise.any(asked).catch(() => null);
+  const serving = await Promise.any(probes).catch(() => null);
   if (serving === null) return;
   throw new E2dError(
     `Refusing to start a second cluster (S15): ${serving} reports that the original cluster ` +

@@ -8,10 +8,10 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { moveAside, movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
 import { nullIfMissing } from '../../files/missing.ts';
-import { syncFolder } from '../../files/sync-folder.ts';
-import { requireRoom } from './disk-room.ts';
-import { type ClusterPeer, membersOf } from './living-mates.ts';
-import { readRestored } from './offline/read-restored.ts';
+import { syncDirectory } from '../../files/sync-folder.ts';
+import { requireDiskSpace } from './disk-room.ts';
+import { type ClusterPeer, readMembersOrEmpty } from './living-mates.ts';
+import { verifyRestoredDataDir } from './offline/read-restored.ts';
 import { snapshotTool } from './offline/snapshot-tool.ts';
 import { RepeatedFailure } from './repeated-failure.ts';
 
@@ -21,7 +21,7 @@ export interface StagedContent {
   readonly warnings: readonly string[];
 }
 
-export interface StagingParts {
+export interface StagingDeps {
   readonly dataDir: string;
   readonly clock: Clock;
   /** Returns the current etcd binaries, or those of the given version. */
@@ -37,20 +37,20 @@ export interface StagingParts {
  * use it. After a crash it is downloaded again, whatever its file name says (S4).
  */
 export class RestoreStaging {
-  readonly #parts: StagingParts;
+  readonly #parts: StagingDeps;
   /** The SHA-256 of each content file that this process has added. */
   readonly #contents = new Set<string>();
   /** The same files, keyed by the name of their source. */
-  readonly #made = new Map<string, StagedContent>();
+  readonly #bySource = new Map<string, StagedContent>();
   readonly folder: string;
   readonly failure = new RepeatedFailure();
 
-  constructor(parts: StagingParts) {
+  constructor(parts: StagingDeps) {
     this.#parts = parts;
     this.folder = join(parts.dataDir, 'restoring');
   }
 
-  async ensureFolder(): Promise<void> {
+  async ensureDirectory(): Promise<void> {
     await mkdir(this.folder, { recursive: true, mode: 0o700 });
   }
 
@@ -72,32 +72,35 @@ export class RestoreStaging {
     try {
       const { revision } = await tool.status(this.#contentPath(sha256), bounds);
       return { id, sha256, revision, ...((await tool.canBump(bounds)) ? {} : { jumps: 0 }) };
-    } catch (problem) {
-      await this.#drop(sha256);
-      throw problem;
+    } catch (error) {
+      await this.#removeContent(sha256);
+      throw error;
     }
   }
 
   /** Returns the members recorded in a content file, or an empty list if they cannot be read. */
   membersIn({ sha256 }: Pick<PinnedSnapshot, 'sha256'>): Promise<readonly ClusterPeer[]> {
-    return membersOf(this.#contentPath(sha256));
+    return readMembersOrEmpty(this.#contentPath(sha256));
   }
 
-  /** Adds a content file whose hash has been verified. `madeOf` names its source. */
+  /** Adds a content file whose hash has been verified. `source` names its source. */
   async keep(
     file: string,
     sha256: string,
-    madeOf?: { readonly name: string; readonly warnings: readonly string[] },
+    source?: { readonly name: string; readonly warnings: readonly string[] },
   ): Promise<void> {
     await rename(file, this.#contentPath(sha256));
     this.#contents.add(sha256);
-    if (madeOf !== undefined) this.#made.set(madeOf.name, { sha256, warnings: madeOf.warnings });
+    if (source !== undefined)
+      this.#bySource.set(source.name, { sha256, warnings: source.warnings });
   }
 
   /** Returns the content built from this source, or null if it is not staged. */
-  async contentMadeOf(name: string): Promise<StagedContent | null> {
-    const made = this.#made.get(name);
-    return made !== undefined && (await this.hasContent(made.sha256)) ? made : null;
+  async contentFromSource(name: string): Promise<StagedContent | null> {
+    const cachedContent = this.#bySource.get(name);
+    return cachedContent !== undefined && (await this.hasContent(cachedContent.sha256))
+      ? cachedContent
+      : null;
   }
 
   binaries(signal: AbortSignal): Promise<EtcdBinaries> {
@@ -106,8 +109,8 @@ export class RestoreStaging {
 
   /** Throws `E2D_DISK_FULL` unless the disk has this many bytes free, plus 10%. */
   async requireRoom(bytes: number): Promise<void> {
-    await this.ensureFolder();
-    await requireRoom({ directory: this.#parts.dataDir, bytes, operation: 'the restore' });
+    await this.ensureDirectory();
+    await requireDiskSpace({ directory: this.#parts.dataDir, bytes, operation: 'the restore' });
   }
 
   /**
@@ -131,12 +134,12 @@ export class RestoreStaging {
     const file = this.#contentPath(sha256);
     const { size } = await stat(file);
     await this.requireRoom(size);
-    const part = `${staged}.part`;
-    await rm(part, { recursive: true, force: true });
+    const partialDir = `${staged}.part`;
+    await rm(partialDir, { recursive: true, force: true });
     const tool = snapshotTool(await this.#parts.binaries(signal, copy?.etcdVersion));
     await tool.restore({
       file,
-      dataDir: part,
+      dataDir: partialDir,
       name,
       peerUrl,
       initialCluster: initialClusterOf(plan),
@@ -145,10 +148,10 @@ export class RestoreStaging {
       bumpRevision: jumps === 0 ? null : revisionJump * jumps,
       signal,
     });
-    await readRestored(part);
-    await rename(part, staged);
-    await syncFolder(this.folder);
-    await this.#drop(sha256);
+    await verifyRestoredDataDir(partialDir);
+    await rename(partialDir, staged);
+    await syncDirectory(this.folder);
+    await this.#removeContent(sha256);
   }
 
   hasStaged(plan: BootstrapPlan): Promise<boolean> {
@@ -166,9 +169,10 @@ export class RestoreStaging {
       });
     }
     const movedTo =
-      (await moveAside(dataDir, 'restored', clock.wallTime())) ?? (await this.#movedBefore(plan));
+      (await moveAside(dataDir, 'restored', clock.wallTime())) ??
+      (await this.#findMovedAsideData(plan));
     await rename(from, to);
-    await syncFolder(dataDir);
+    await syncDirectory(dataDir);
     await rm(this.folder, { recursive: true, force: true });
     return { movedTo };
   }
@@ -177,7 +181,7 @@ export class RestoreStaging {
    * Finds the data that an interrupted attempt to install this plan moved aside, which must have
    * happened after staging. Returns null if there was nothing to move.
    */
-  async #movedBefore(plan: BootstrapPlan): Promise<string | null> {
+  async #findMovedAsideData(plan: BootstrapPlan): Promise<string | null> {
     const { dataDir } = this.#parts;
     const { mtimeMs } = await stat(this.#stagedPath(plan));
     const stagedAtMs = Math.floor(mtimeMs / 1_000) * 1_000;
@@ -193,14 +197,14 @@ export class RestoreStaging {
   async discard(keep: BootstrapPlan | null): Promise<void> {
     this.#contents.clear();
     if (keep === null) return rm(this.folder, { recursive: true, force: true });
-    await this.makeRoom([keep]);
+    await this.removeAllExcept([keep]);
   }
 
   /**
    * Removes the data of cancelled plans, which could fill the disk and block the next download. Of
    * this process's content files, keeps only `sha256`, or all of them if it is omitted.
    */
-  async makeRoom(keep: readonly (BootstrapPlan | null)[], sha256?: string): Promise<void> {
+  async removeAllExcept(keep: readonly (BootstrapPlan | null)[], sha256?: string): Promise<void> {
     for (const known of this.#contents) {
       if (sha256 !== undefined && known !== sha256) this.#contents.delete(known);
     }
@@ -213,7 +217,7 @@ export class RestoreStaging {
     }
   }
 
-  async #drop(sha256: string): Promise<void> {
+  async #removeContent(sha256: string): Promise<void> {
     this.#contents.delete(sha256);
     await rm(this.#contentPath(sha256), { force: true });
   }

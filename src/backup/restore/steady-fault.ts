@@ -1,8 +1,8 @@
 import { E2dError } from '../../errors/e2d-error.ts';
-import { retrying } from '../store/retry.ts';
+import { withRetries } from '../store/retry.ts';
 
 /** The errors that a bad download can cause even if the stored snapshot is intact. */
-const damages = new Set(['E2D_SNAPSHOT_CORRUPT', 'E2D_SNAPSHOT_EMPTY']);
+const corruptionCodes = new Set(['E2D_SNAPSHOT_CORRUPT', 'E2D_SNAPSHOT_EMPTY']);
 const attempts = 3;
 
 /**
@@ -15,12 +15,12 @@ export async function retryOnCorruptDownload<T>(
   { signal }: { readonly signal: AbortSignal },
 ): Promise<T> {
   const faults = new Set<string>();
-  const note = (problem: unknown) => {
-    if (isDamage(problem)) faults.add(problem.message);
+  const recordError = (problem: unknown) => {
+    if (isCorruptionError(problem)) faults.add(problem.message);
     throw problem;
   };
-  const options = { signal, mayPass: isDamage, attempts, minMs: 500, maxMs: 2_000 };
-  return retrying(() => fetch().catch(note), options).catch((problem: unknown) => {
+  const options = { signal, mayPass: isCorruptionError, attempts, minMs: 500, maxMs: 2_000 };
+  return withRetries(() => fetch().catch(recordError), options).catch((problem: unknown) => {
     if (faults.size < 2) throw problem;
     throw new E2dError(
       `The snapshot was damaged in a different way on each download: ${[...faults].join(' ')}`,
@@ -32,6 +32,6 @@ export async function retryOnCorruptDownload<T>(
   });
 }
 
-export function isDamage(problem: unknown): problem is E2dError {
-  return problem instanceof E2dError && damages.has(problem.code);
+export function isCorruptionError(problem: unknown): problem is E2dError {
+  return problem instanceof E2dError && corruptionCodes.has(problem.code);
 }

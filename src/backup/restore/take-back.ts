@@ -5,22 +5,22 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { moveAside, movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
 import { hasHadLeader } from '../../etcd/data-dir/wal-end.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
-import { syncFolder } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-folder.ts';
 
 /** The name suffix for restored data that is undone because too few other nodes restored it. */
-const unfollowed = 'unfollowed';
+const undoneSuffix = 'unfollowed';
 
 /**
  * Undoes the latest restore with two renames: moves the restored data aside and puts the previous
  * data back. Returns that data's owner. If it throws `E2D_RESTORE_FAILED`, nothing has moved.
  */
 export async function takeDataBack(dataDir: string, now: Date): Promise<DataOwner> {
-  const former = await findPreRestoreData(dataDir);
-  if (former === null) throw refusal(`its previous data is no longer in ${dataDir}`);
+  const previousDir = await findPreRestoreData(dataDir);
+  if (previousDir === null) throw cannotUndoError(`its previous data is no longer in ${dataDir}`);
   if (await hasHadLeader(join(dataDir, 'member', 'wal')))
-    throw refusal('the restored cluster may have accepted writes');
-  await moveAside(dataDir, unfollowed, now);
-  await place(former, dataDir);
+    throw cannotUndoError('the restored cluster may have accepted writes');
+  await moveAside(dataDir, undoneSuffix, now);
+  await moveIntoPlace(previousDir, dataDir);
   return readOwner(join(dataDir, 'member', 'wal'));
 }
 
@@ -29,18 +29,18 @@ export async function takeDataBack(dataDir: string, now: Date): Promise<DataOwne
  * Returns null if none was started since the latest restore.
  */
 export async function resumeTakingBack(dataDir: string): Promise<DataOwner | null> {
-  const [latest = ''] = await movedAside(dataDir);
-  if (!latest.endsWith(`.${unfollowed}`)) return null;
+  const [latest = ''] = await listMovedAside(dataDir);
+  if (!latest.endsWith(`.${undoneSuffix}`)) return null;
   if (!(await readdir(dataDir)).includes('member')) {
-    const former = await findPreRestoreData(dataDir);
-    if (former === null) return null;
-    await place(former, dataDir);
+    const previousDir = await findPreRestoreData(dataDir);
+    if (previousDir === null) return null;
+    await moveIntoPlace(previousDir, dataDir);
   }
   return readOwner(join(dataDir, 'member', 'wal'));
 }
 
 /** Lists the directories that were moved aside, newest first. */
-async function movedAside(dataDir: string): Promise<readonly string[]> {
+async function listMovedAside(dataDir: string): Promise<readonly string[]> {
   const names = await readdir(dataDir);
   return names
     .filter((name) => movedAsideAt(name) !== null)
@@ -50,19 +50,19 @@ async function movedAside(dataDir: string): Promise<readonly string[]> {
 
 /** Finds the data that the latest restore moved aside. Older data may be from another cluster. */
 async function findPreRestoreData(dataDir: string): Promise<string | null> {
-  const names = await movedAside(dataDir);
-  const former = names.find((name) => !name.endsWith(`.${unfollowed}`));
-  if (!former?.endsWith('.restored')) return null;
-  const owner = await readOwner(join(dataDir, former, 'wal')).catch(() => null);
-  return owner && former;
+  const names = await listMovedAside(dataDir);
+  const previousDir = names.find((name) => !name.endsWith(`.${undoneSuffix}`));
+  if (!previousDir?.endsWith('.restored')) return null;
+  const owner = await readOwner(join(dataDir, previousDir, 'wal')).catch(() => null);
+  return owner && previousDir;
 }
 
-async function place(former: string, dataDir: string): Promise<void> {
-  await rename(join(dataDir, former), join(dataDir, 'member'));
-  await syncFolder(dataDir);
+async function moveIntoPlace(previousDir: string, dataDir: string): Promise<void> {
+  await rename(join(dataDir, previousDir), join(dataDir, 'member'));
+  await syncDirectory(dataDir);
 }
 
-function refusal(problem: string): E2dError {
+function cannotUndoError(problem: string): E2dError {
   return new E2dError(`Cannot undo the restore on this node: ${problem}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy:

@@ -11,27 +11,27 @@ import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
-import { blockerToCopy, readmitClients, shutClientsOut } from '../../etcd/membership/shut-out.ts';
-import type { ChosenEtcd } from '../../member/chosen-etcd.ts';
+import { blockerToCopy, lockClientsOut, readmitClients } from '../../etcd/membership/shut-out.ts';
+import type { EtcdSelector } from '../../member/chosen-etcd.ts';
 import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { ContentCheck } from '../formats/content-check.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { sourceOf } from '../snapshots/source-of.ts';
+import { snapshotSourceOf } from '../snapshots/source-of.ts';
 import type { StoreMemory } from '../snapshots/store-memory.ts';
 import { writesAfterCopyError } from '../snapshots/take-snapshot.ts';
 import { saveSnapshot } from '../taking/save-snapshot.ts';
 import { saveToFile } from '../taking/save-to-file.ts';
 import type { SnapshotSource } from '../taking/snapshot-source.ts';
-import { type ChoosingParts, chooseFromStore } from './choose-snapshot.ts';
+import { type ChooseDeps, chooseFromStore } from './choose-snapshot.ts';
 import type { CopiedDatabase } from './offline/copy-for-version.ts';
 
-interface VersionParts extends ChoosingParts {
-  readonly etcd: Pick<ChosenEtcd, 'programs' | 'fetch'>;
+interface VersionCopyDeps extends ChooseDeps {
+  readonly etcd: Pick<EtcdSelector, 'programs' | 'fetch'>;
   readonly memory: Pick<StoreMemory, 'revisionsSeen'>;
   readonly clock: Pick<Clock, 'wallTime'>;
 }
 
-interface CopyingParts extends VersionParts {
+interface CopyDeps extends VersionCopyDeps {
   /** This node's own etcd. */
   readonly own: EtcdEndpoint;
   readonly from: EtcdBinaries;
@@ -39,16 +39,16 @@ interface CopyingParts extends VersionParts {
 }
 
 /** A brief etcd outage must not leave clients blocked. */
-const readmittedWithinMs = 5_000;
+const unblockTimeoutMs = 5_000;
 
 /** Chooses the requested snapshot, or the newest. See `chooseFromStore` and `chooseVersionCopy`. */
 export function chooseForRequest(
-  order: OperatorRestoreRequest | null,
-  parts: VersionParts,
+  restoreRequest: OperatorRestoreRequest | null,
+  parts: VersionCopyDeps,
 ): Promise<ChosenSnapshot> {
-  return order?.etcdVersion === undefined
-    ? chooseFromStore(order, parts)
-    : chooseVersionCopy(order, parts);
+  return restoreRequest?.etcdVersion === undefined
+    ? chooseFromStore(restoreRequest, parts)
+    : chooseVersionCopy(restoreRequest, parts);
 }
 
 /**
@@ -57,37 +57,47 @@ export function chooseForRequest(
  * are unblocked here or, if this e2d is killed, by the steward.
  */
 async function chooseVersionCopy(
-  order: OperatorRestoreRequest,
-  parts: VersionParts,
+  restoreRequest: OperatorRestoreRequest,
+  parts: VersionCopyDeps,
 ): Promise<ChosenSnapshot> {
   const { etcd, endpoints, clientUrl, signal } = parts;
   const own = endpoints.at(clientUrl);
   const from = await etcd.programs(signal);
-  const to = await etcd.fetch(order.etcdVersion ?? '', signal);
-  const obstacle = await blockerToCopy(own, { signal });
-  if (obstacle !== null) {
+  const to = await etcd.fetch(restoreRequest.etcdVersion ?? '', signal);
+  const blocker = await blockerToCopy(own, { signal });
+  if (blocker !== null) {
     const remedy = 'Nothing was changed. Fix this, then request the version again.';
-    throw new E2dError(`${obstacle}.`, { code: 'E2D_RESTORE_REFUSED', remedy });
+    throw new E2dError(`${blocker}.`, { code: 'E2D_RESTORE_REFUSED', remedy });
   }
   try {
-    await shutClientsOut(own, { signal });
-    const { id, ofRevision } = await storeCopy(order.lineage ?? '', { ...parts, own, from, to });
-    const chosen = await chooseFromStore({ ...order, snapshotId: id }, parts);
+    await lockClientsOut(own, { signal });
+    const { id, ofRevision } = await storeCopy(restoreRequest.lineage ?? '', {
+      ...parts,
+      own,
+      from,
+      to,
+    });
+    const chosen = await chooseFromStore({ ...restoreRequest, snapshotId: id }, parts);
     const copy = { etcdVersion: to.version, ofRevision };
     return { ...chosen, choice: { ...chosen.choice, jumps: 0, copy } };
-  } catch (problem) {
+  } catch (error) {
     // If this fails, the steward unblocks them.
-    await readmitClients(own, { timeoutMs: readmittedWithinMs }).catch(() => null);
-    throw problem;
+    await readmitClients(own, { timeoutMs: unblockTimeoutMs }).catch(() => null);
+    throw error;
   }
 }
 
-async function storeCopy(lineage: string, parts: CopyingParts) {
+async function storeCopy(lineage: string, parts: CopyDeps) {
   const { own, staging, memory, signal } = parts;
   const { sizeBytes } = await own.room({ signal });
   await staging.requireRoom(5 * sizeBytes);
   const path = join(staging.folder, 'last');
-  const last = await saveToFile({ source: sourceOf(own), path, compression: 'none', signal });
+  const last = await saveToFile({
+    source: snapshotSourceOf(own),
+    path,
+    compression: 'none',
+    signal,
+  });
   const seenRevision = largest(await memory.revisionsSeen(signal), last.revision);
   const request = { ...parts, file: path, seenRevision, workDir: staging.folder };
   const { copyForVersion } = await import('./offline/copy-for-version.ts');
@@ -102,7 +112,7 @@ async function storeCopy(lineage: string, parts: CopyingParts) {
 async function upload(
   copy: CopiedDatabase,
   lineage: string,
-  { own, snapshots, to, clock, signal }: CopyingParts,
+  { own, snapshots, to, clock, signal }: CopyDeps,
 ): Promise<string> {
   const { config, catalogue, encryptionKey }: OpenSnapshots = snapshots;
   const cluster = await readClusterRecord(own, { signal });
@@ -123,7 +133,7 @@ async function upload(
     withHashKv: false,
     signal,
     wallTime: () => clock.wallTime(),
-    drawSuffix: () => randomBytes(3).toString('hex'),
+    randomSuffix: () => randomBytes(3).toString('hex'),
   });
   return id;
 }
@@ -134,7 +144,7 @@ function sourceOfCopy(
   own: EtcdEndpoint,
 ): SnapshotSource {
   return {
-    ...sourceOf(own),
+    ...snapshotSourceOf(own),
     status: async () => ({ revision, raftTerm: 0, raftAppliedIndex: 0, version }),
     stream: async () => {
       const { size } = await stat(file);

@@ -1,5 +1,5 @@
 import type { Identity } from '../../../machines/facts.ts';
-import { backInLineage } from '../../../machines/lifecycle/going-back.ts';
+import { identityAfterUndo } from '../../../machines/lifecycle/going-back.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { restoredTerm } from '../../etcd/data-dir/wal-end.ts';
 import type { Host } from '../../runtime/host.ts';
@@ -12,21 +12,21 @@ export async function takeDataBack(host: Host): Promise<Identity> {
   const identity = await host.readIdentity();
   if (identity === null) throw new Error('cannot undo a restore on a node without an identity');
   if (identity.plan?.plan.snapshot?.replaces === undefined) {
-    await leaveRestored(host);
+    await moveRestoredDataAside(host);
     return identity;
   }
   // If the restored data is still staged, it never replaced the previous data.
   const isStaged = await host.hasStaged(identity.plan.plan);
   const owner = (isStaged ? await host.readOwner() : null) ?? (await host.takeDataBack());
-  const back = backInLineage(identity, owner);
-  await host.writeIdentity(back);
-  return back;
+  const previousIdentity = identityAfterUndo(identity, owner);
+  await host.writeIdentity(previousIdentity);
+  return previousIdentity;
 }
 
 /**
  * S2: moves the restored data aside. It never had a leader, so it holds nothing but its snapshot.
  */
-async function leaveRestored(host: Host): Promise<void> {
+async function moveRestoredDataAside(host: Host): Promise<void> {
   const { data } = await host.surveyData();
   if (data.kind === 'none') return;
   if (data.kind !== 'readable' || (data.logEnd?.term ?? Number.POSITIVE_INFINITY) > restoredTerm) {

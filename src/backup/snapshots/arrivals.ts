@@ -1,5 +1,5 @@
 /** One observation of the backup store and of the cluster that writes to it. */
-export interface Look {
+export interface StoreObservation {
   /** The cluster's newest snapshot, or null if there is none. */
   readonly newest: { readonly id: string; readonly revision: number } | null;
   /** The cluster's current revision, or null if it does not respond. */
@@ -8,7 +8,7 @@ export interface Look {
 }
 
 /** The minimum time without a new snapshot before a warning, whatever the interval. */
-const leastMs = 60_000;
+const minOverdueMs = 60_000;
 
 /**
  * Checks that new snapshots appear in the backup store as this node sees it. The same URL may be a
@@ -27,7 +27,7 @@ export class SnapshotArrivalWatch {
    * Returns how many milliseconds have passed without an expected snapshot, or null if none is
    * overdue.
    */
-  missedFor({ newest, revision, nowMs }: Look): number | null {
+  overdueMs({ newest, revision, nowMs }: StoreObservation): number | null {
     if (revision === null) {
       // Without quorum nothing is written, and no snapshot is taken.
       this.#ahead = null;
@@ -36,7 +36,7 @@ export class SnapshotArrivalWatch {
     const of = newest?.id ?? null;
     if (revision <= (newest?.revision ?? 0)) this.#ahead = null;
     else if (this.#ahead?.of !== of) this.#ahead = { of, sinceMs: nowMs };
-    const missedMs = this.#ahead === null ? 0 : nowMs - this.#ahead.sinceMs;
-    return missedMs >= Math.max(3 * this.#intervalMs, leastMs) ? missedMs : null;
+    const elapsedMs = this.#ahead === null ? 0 : nowMs - this.#ahead.sinceMs;
+    return elapsedMs >= Math.max(3 * this.#intervalMs, minOverdueMs) ? elapsedMs : null;
   }
 }

@@ -1,7 +1,7 @@
-import type { SeenSpan, StoredRevision } from '../../../machines/backup/chain.ts';
+import type { StoredRevision, WriteTimeRange } from '../../../machines/backup/chain.ts';
 import { planRestore } from '../../../machines/backup/planner/plan-restore.ts';
 import type {
-  Leg,
+  ChangeRange,
   Refusal,
   Requester,
   RestorePlan,
@@ -13,19 +13,19 @@ import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
-import { BrokenChain } from '../chain/broken-chain.ts';
-import { listChainFolders } from '../chain/chain-folders.ts';
-import { readChain } from '../chain/read-chain.ts';
+import { BrokenChangeLogError } from '../chain/broken-chain.ts';
+import { listChangeLogs } from '../chain/chain-folders.ts';
+import { readChangeLog } from '../chain/read-chain.ts';
 import { RunningHash } from '../chain/running-hash.ts';
-import { chainOf, lineageFolder, type StoredChain } from '../chain/stored-chain.ts';
+import { buildChangeLog, lineageDirectory, type StoredChangeLog } from '../chain/stored-chain.ts';
 import type { Bounds, StoredObject } from '../store/object-store.ts';
 import type { StoreView } from './open-snapshots.ts';
 
 /** A requester without its keys, which the reader adds. */
-export type Seeker = Omit<Requester, 'keyIds'>;
+export type RestoreRequester = Omit<Requester, 'keyIds'>;
 
 /** The etcd version of a requester that reads any snapshot, or checks the version itself. */
-export const anyEtcd = '3.9999.0';
+export const anyEtcdVersion = '3.9999.0';
 
 type LogOwner = Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>;
 
@@ -34,11 +34,11 @@ export class BackupReader {
   readonly #store: StoreView;
   readonly #signal: AbortSignal;
   #listing: Listing;
-  readonly #logs = new Map<string, StoredChain>();
+  readonly #logs = new Map<string, StoredChangeLog>();
   /** Every log that was ever listed, so that a plan stays readable after a new listing. */
-  readonly #planned = new Map<string, StoredChain>();
+  readonly #everListed = new Map<string, StoredChangeLog>();
   readonly #listedFrom = new Map<string, string>();
-  readonly #times = new Map<string, readonly SeenSpan[]>();
+  readonly #times = new Map<string, readonly WriteTimeRange[]>();
 
   private constructor(store: StoreView, listing: Listing, signal: AbortSignal) {
     this.#store = store;
@@ -59,11 +59,11 @@ export class BackupReader {
     return { entries, unknown, logs: this.#logs, listedFrom: this.#listedFrom, times: this.#times };
   }
 
-  requester(seeker: Seeker): Requester {
+  requester(seeker: RestoreRequester): Requester {
     return { ...seeker, keyIds: this.#store.keys.map(({ id }) => id) };
   }
 
-  async plan(request: RestoreRequest, seeker: Seeker): Promise<RestorePlan | Refusal> {
+  async plan(request: RestoreRequest, seeker: RestoreRequester): Promise<RestorePlan | Refusal> {
     const outcome = await this.#plan(request, seeker);
     if (outcome.kind === 'plan' || outcome.reason !== 'gap') return outcome;
     // A running cluster can store a snapshot between two listings, which looks like a gap.
@@ -73,7 +73,7 @@ export class BackupReader {
     return this.#plan(request, seeker);
   }
 
-  async #plan(request: RestoreRequest, seeker: Seeker): Promise<RestorePlan | Refusal> {
+  async #plan(request: RestoreRequest, seeker: RestoreRequester): Promise<RestorePlan | Refusal> {
     for (;;) {
       const outcome = planRestore(this.contents, request, this.requester(seeker));
       if (outcome.kind !== 'unread') return outcome;
@@ -91,8 +91,8 @@ export class BackupReader {
   async listLogs(lineage: string, from = ''): Promise<void> {
     const listedFrom = this.#listedFrom.get(lineage);
     if (listedFrom !== undefined && listedFrom <= from) return;
-    const after = from === '' ? {} : { after: `${lineageFolder(lineage)}${from}/` };
-    const found = await listChainFolders(this.#objects, lineage, {
+    const after = from === '' ? {} : { after: `${lineageDirectory(lineage)}${from}/` };
+    const found = await listChangeLogs(this.#objects, lineage, {
       signal: this.#signal,
       ...after,
     });
@@ -105,45 +105,45 @@ export class BackupReader {
     for (const record of records) {
       if (record.lineage === lineage && record.id >= from) owners.set(record.id, record);
     }
-    for (const owner of owners.values()) this.#join(owner, found.get(owner.id) ?? []);
+    for (const owner of owners.values()) this.#buildLog(owner, found.get(owner.id) ?? []);
     this.#listedFrom.set(lineage, from);
   }
 
-  async logOf({ id, record }: E2dEntry): Promise<StoredChain> {
-    const known = this.#logs.get(id);
-    if (known !== undefined) return known;
-    const prefix = `${lineageFolder(record.lineage)}${id}/`;
-    return this.#join(record, await this.#objects.list(prefix, { signal: this.#signal }));
+  async logOf({ id, record }: E2dEntry): Promise<StoredChangeLog> {
+    const cached = this.#logs.get(id);
+    if (cached !== undefined) return cached;
+    const prefix = `${lineageDirectory(record.lineage)}${id}/`;
+    return this.#buildLog(record, await this.#objects.list(prefix, { signal: this.#signal }));
   }
 
   /** Without its key a log cannot be read, but its names still show how far it goes. */
-  #join(owner: LogOwner, found: readonly StoredObject[]): StoredChain {
+  #buildLog(owner: LogOwner, found: readonly StoredObject[]): StoredChangeLog {
     const { keys } = this.#store;
     const hasKey = keys.some(({ id }) => id === owner.encryptionKeyId);
-    const log = chainOf(hasKey ? owner : { ...owner, encryptionKeyId: null }, found, keys);
+    const log = buildChangeLog(hasKey ? owner : { ...owner, encryptionKeyId: null }, found, keys);
     this.#logs.set(owner.id, log);
-    this.#planned.set(owner.id, log);
+    this.#everListed.set(owner.id, log);
     return log;
   }
 
-  async #timesOf(leg: Leg): Promise<readonly SeenSpan[]> {
-    const times: SeenSpan[] = [];
+  async #timesOf(leg: ChangeRange): Promise<readonly WriteTimeRange[]> {
+    const times: WriteTimeRange[] = [];
     try {
       for await (const { seen } of this.changes([leg])) times.push(seen);
       return times;
-    } catch (problem) {
-      if (problem instanceof BrokenChain) return [];
-      throw problem;
+    } catch (error) {
+      if (error instanceof BrokenChangeLogError) return [];
+      throw error;
     }
   }
 
   /** Yields the revisions of these legs in order. `onDigest` gets the running hash after each. */
   async *changes(
-    legs: readonly Leg[],
-    onDigest?: (leg: Leg, digest: string) => void,
+    legs: readonly ChangeRange[],
+    onDigest?: (leg: ChangeRange, digest: string) => void,
   ): AsyncGenerator<StoredRevision> {
     for (const leg of legs) {
-      const log = this.#planned.get(leg.snapshotId);
+      const log = this.#everListed.get(leg.snapshotId);
       const from = leg.chain.segments.find(({ last }) => last >= leg.first);
       if (log === undefined || from === undefined)
         throw new Error('The change log in the restore plan was never listed.');
@@ -151,8 +151,12 @@ export class BackupReader {
       const isFromStart = from.first === log.start.revision + 1;
       const hash = isFromStart ? RunningHash.from(log.start, log.key) : undefined;
       const mark = leg.chain.segments.find(({ last }) => last >= leg.last)?.after ?? '';
-      const wanted = { signal: this.#signal, from, to: leg.last, ...(hash && { hash }) };
-      for await (const change of readChain(this.#objects, { ...log, ...leg.chain }, wanted)) {
+      const readOptions = { signal: this.#signal, from, to: leg.last, ...(hash && { hash }) };
+      for await (const change of readChangeLog(
+        this.#objects,
+        { ...log, ...leg.chain },
+        readOptions,
+      )) {
         onDigest?.(leg, hash?.digest ?? mark);
         if (change.revision >= leg.first) yield change;
       }

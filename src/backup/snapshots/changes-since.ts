@@ -1,17 +1,17 @@
 import type { StoredRevision } from '../../../machines/backup/chain.ts';
 import type { History } from '../../../machines/backup/lived.ts';
-import { isBefore, type Moment } from '../../../machines/backup/moment.ts';
+import { isBefore, type PointInTime } from '../../../machines/backup/moment.ts';
 import { changesAfter, type Gap } from '../../../machines/backup/planner/changes.ts';
 import { newestIn } from '../../../machines/backup/planner/runs.ts';
 import {
-  fewestLogs,
   hasKeyFor,
   lowestId,
+  minLogs,
   windowSizes,
 } from '../../../machines/backup/planner/view.ts';
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { snapshotKeyError } from '../formats/format-errors.ts';
-import type { BackupReader, Seeker } from './backup-reader.ts';
+import type { BackupReader, RestoreRequester } from './backup-reader.ts';
 
 type Step = { readonly kind: 'change'; readonly change: StoredRevision } | Gap;
 
@@ -20,19 +20,21 @@ type Step = { readonly kind: 'change'; readonly change: StoredRevision } | Gap;
  * means after the newest snapshot. A point before the history means all of it.
  */
 export async function* changesSince(
-  since: Moment,
+  since: PointInTime,
   history: History,
-  { backup, seeker }: { readonly backup: BackupReader; readonly seeker: Seeker },
+  { backup, seeker }: { readonly backup: BackupReader; readonly seeker: RestoreRequester },
 ): AsyncGenerator<Step> {
   const { snapshots, lineage, heir } = history;
   const start = snapshots.find((entry) => isBefore(entry, since)) ?? snapshots.at(-1);
   if (start === undefined) return;
   // An older snapshot's log can continue past `start`.
-  const place = snapshots.indexOf(start);
-  for (const size of windowSizes(snapshots.length - place)) {
-    await backup.listLogs(lineage, lowestId(snapshots.slice(0, place + size)));
-    const logs = snapshots.slice(place).flatMap(({ id }) => backup.contents.logs.get(id) ?? []);
-    if (logs.filter((log) => newestIn(log) > 0).length >= fewestLogs) break;
+  const startIndex = snapshots.indexOf(start);
+  for (const size of windowSizes(snapshots.length - startIndex)) {
+    await backup.listLogs(lineage, lowestId(snapshots.slice(0, startIndex + size)));
+    const logs = snapshots
+      .slice(startIndex)
+      .flatMap(({ id }) => backup.contents.logs.get(id) ?? []);
+    if (logs.filter((log) => newestIn(log) > 0).length >= minLogs) break;
   }
   const requester = backup.requester(seeker);
   const { contents } = backup;
@@ -40,26 +42,26 @@ export async function* changesSince(
   const sinceMs = since.kind === 'time' ? since.timeMs : -Infinity;
   for (const step of changesAfter(after, history, contents, requester)) {
     if ('kind' in step) {
-      const locked = snapshots.find(
+      const missingKeyEntry = snapshots.find(
         (entry) =>
           !hasKeyFor(entry, requester) &&
           contents.logs
             .get(entry.id)
             ?.listed.some(({ first, last }) => first <= step.to && last >= step.from),
       );
-      if (locked === undefined) yield step;
+      if (missingKeyEntry === undefined) yield step;
       else
         throw snapshotKeyError(
-          `The changes after snapshot ${locked.id} are encrypted with key ` +
-            `${locked.record.encryptionKeyId}, which was not provided.`,
+          `The changes after snapshot ${missingKeyEntry.id} are encrypted with key ` +
+            `${missingKeyEntry.record.encryptionKeyId}, which was not provided.`,
         );
       continue;
     }
     // A segment's name has whole seconds.
-    const wanted = step.chain.segments.find(({ seenMs }) => seenMs + 1_000 > sinceMs);
-    if (wanted === undefined || wanted.first > step.last) continue;
-    const leg = { ...step, first: Math.max(step.first, wanted.first) };
-    for await (const change of backup.changes([leg])) {
+    const firstSegment = step.chain.segments.find(({ seenMs }) => seenMs + 1_000 > sinceMs);
+    if (firstSegment === undefined || firstSegment.first > step.last) continue;
+    const range = { ...step, first: Math.max(step.first, firstSegment.first) };
+    for await (const change of backup.changes([range])) {
       // The next history may be a copy, whose original kept writing here.
       if (heir !== undefined && change.seen.fromMs >= takenAtMs(heir) + 1_000) return;
       if (change.seen.toMs > sinceMs) yield { kind: 'change', change };

@@ -23,13 +23,13 @@ export async function fetchSnapshot(
   { to, signal, isScratch = false, onProgress }: FetchRequest,
 ): Promise<UnpackedSnapshot> {
   const source = await readStored(entry, snapshots, { signal });
-  const known = entry.kind === 'e2d' ? expectationOf(entry.record) : {};
+  const expectation = entry.kind === 'e2d' ? expectationOf(entry.record) : {};
   return unpackSnapshot(source, {
     to,
     keys: snapshots.keys,
     signal,
     isScratch,
-    ...known,
+    ...expectation,
     // The original e2d overwrote longer snapshots with shorter ones without truncating the file.
     ...(entry.kind === 'single' ? { trailing: 'ignore' as const } : {}),
     ...(onProgress === undefined ? {} : { onProgress }),

@@ -1,6 +1,6 @@
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { corrupt } from '../formats/format-errors.ts';
-import { PassingBytes } from '../formats/passing-bytes.ts';
+import { corruptError } from '../formats/format-errors.ts';
+import { ByteCounter } from '../formats/passing-bytes.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import type { Bounds } from '../store/object-store.ts';
 import { type FetchRequest, readStored } from './fetch-snapshot.ts';
@@ -11,7 +11,7 @@ export interface StoredSummary {
   readonly storedSha256: string;
 }
 
-interface Passing extends Bounds {
+interface StreamOptions extends Bounds {
   readonly onProgress?: (storedBytes: number) => void;
 }
 
@@ -22,9 +22,9 @@ interface Passing extends Bounds {
 export async function verifyStored(
   entry: SnapshotEntry,
   snapshots: OpenSnapshots,
-  bounds: Passing,
+  bounds: StreamOptions,
 ): Promise<StoredSummary> {
-  return passStored(entry, snapshots, { ...bounds, write: async () => undefined });
+  return streamStored(entry, snapshots, { ...bounds, write: async () => undefined });
 }
 
 /** Like `verifyStored`, but also writes a file, which appears only if verification succeeds. */
@@ -35,7 +35,7 @@ export async function fetchStored(
 ): Promise<StoredSummary> {
   const file = await PrivateFile.create(to);
   try {
-    const summary = await passStored(entry, snapshots, {
+    const summary = await streamStored(entry, snapshots, {
       ...bounds,
       write: (chunk) => file.write(chunk),
     });
@@ -46,25 +46,29 @@ export async function fetchStored(
   }
 }
 
-async function passStored(
+async function streamStored(
   entry: SnapshotEntry,
   snapshots: OpenSnapshots,
-  { signal, onProgress, write }: Passing & { readonly write: (chunk: Uint8Array) => Promise<void> },
+  {
+    signal,
+    onProgress,
+    write,
+  }: StreamOptions & { readonly write: (chunk: Uint8Array) => Promise<void> },
 ): Promise<StoredSummary> {
-  const passed = new PassingBytes();
-  for await (const chunk of passed.of(await readStored(entry, snapshots, { signal }))) {
+  const counter = new ByteCounter();
+  for await (const chunk of counter.of(await readStored(entry, snapshots, { signal }))) {
     signal.throwIfAborted();
     await write(chunk);
-    onProgress?.(passed.count);
+    onProgress?.(counter.count);
   }
-  const [storedBytes, storedSha256] = [passed.count, passed.sha256()];
+  const [storedBytes, storedSha256] = [counter.count, counter.sha256()];
   if (entry.kind === 'e2d') {
     const { sizeBytes, sha256 } = entry.record.stored;
     if (storedBytes !== sizeBytes) {
-      throw corrupt(`its stored data has ${storedBytes} bytes instead of ${sizeBytes}`);
+      throw corruptError(`its stored data has ${storedBytes} bytes instead of ${sizeBytes}`);
     }
     if (storedSha256 !== sha256) {
-      throw corrupt(`its stored data has the SHA-256 ${storedSha256} instead of ${sha256}`);
+      throw corruptError(`its stored data has the SHA-256 ${storedSha256} instead of ${sha256}`);
     }
   }
   return { storedBytes, storedSha256 };

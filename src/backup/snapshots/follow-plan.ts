@@ -8,13 +8,13 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseRestorePointName, restorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../catalogue/find.ts';
-import { BrokenChain, DamagedSegment } from '../chain/broken-chain.ts';
-import type { BackupReader, Seeker } from './backup-reader.ts';
+import { BrokenChangeLogError, DamagedSegmentError } from '../chain/broken-chain.ts';
+import type { BackupReader, RestoreRequester } from './backup-reader.ts';
 
 /** A request to the restore planner. */
 export interface Query {
   readonly request: RestoreRequest;
-  readonly seeker: Seeker;
+  readonly seeker: RestoreRequester;
   /** True if the command only reads the backup, so its errors must not speak of a restore. */
   readonly isReadOnly?: boolean;
   /** Tells the user how to ask for a nearby point; by default with the flags of a restore. */
@@ -22,9 +22,12 @@ export interface Query {
 }
 
 /** Reads `latest`, `ID`, `ID@REVISION` or `ID@latest`. Throws `E2D_SNAPSHOT_UNKNOWN`. */
-export function requestNamed(name: string, entries: readonly SnapshotEntry[]): RestoreRequest {
-  const [, ofHistory] = /^(.+)@latest$/.exec(name) ?? [];
-  if (ofHistory !== undefined) return { kind: 'latest', from: findEntry(entries, ofHistory).id };
+export function parseRestoreRequest(
+  name: string,
+  entries: readonly SnapshotEntry[],
+): RestoreRequest {
+  const [, historyId] = /^(.+)@latest$/.exec(name) ?? [];
+  if (historyId !== undefined) return { kind: 'latest', from: findEntry(entries, historyId).id };
   const { id, revision } = parseRestorePointName(name);
   if (id === 'latest')
     return revision === null ? { kind: 'latest' } : { kind: 'revision', revision };
@@ -32,21 +35,21 @@ export function requestNamed(name: string, entries: readonly SnapshotEntry[]): R
   return revision === null ? { kind: 'snapshot', id: from } : { kind: 'revision', revision, from };
 }
 
-/** Returns the name that `requestNamed` reads as this point. */
+/** Returns the name that `parseRestoreRequest` reads as this point. */
 export function nameOfPoint({ entry, revision }: RestorePoint): string {
   return revision === entry.record.revision ? entry.id : restorePointName(entry.id, revision);
 }
 
 /** Returns a name that means this plan's state, whatever is stored later. */
 export function nameOfPlan({ entry, revision, legs, isPinned }: RestorePlan): string {
-  const isAlone = revision === null || (legs.length === 0 && !isPinned);
-  return isAlone ? entry.id : restorePointName(entry.id, revision);
+  const isSnapshotOnly = revision === null || (legs.length === 0 && !isPinned);
+  return isSnapshotOnly ? entry.id : restorePointName(entry.id, revision);
 }
 
 /** Returns the plan for a query, or throws the planner's refusal. */
 export async function requirePlan(backup: BackupReader, query: Query): Promise<RestorePlan> {
   const outcome = await backup.plan(query.request, query.seeker);
-  if (outcome.kind === 'refusal') throw errorOf(outcome, query);
+  if (outcome.kind === 'refusal') throw refusalToError(outcome, query);
   return outcome;
 }
 
@@ -59,22 +62,22 @@ const unusableCodes = new Set([
 ]);
 
 /** A snapshot's database can hold a few more revisions than its record says. */
-export class SnapshotTooNew extends E2dError {
+export class SnapshotTooNewError extends E2dError {
   constructor(revision: number) {
     super(`Its database is already at revision ${revision}.`, { code: 'E2D_CHAIN_BROKEN' });
   }
 }
 
-function rulesOutSnapshot(problem: unknown): problem is E2dError {
-  if (problem instanceof SnapshotTooNew) return true;
-  return problem instanceof E2dError && unusableCodes.has(problem.code);
+function rulesOutSnapshot(error: unknown): error is E2dError {
+  if (error instanceof SnapshotTooNewError) return true;
+  return error instanceof E2dError && unusableCodes.has(error.code);
 }
 
 /**
  * Runs `work` with the plan for a query. If a snapshot or a segment turns out to be damaged, asks
  * the planner for another way.
  */
-export async function followPlan<T>(
+export async function runWithPlan<T>(
   backup: BackupReader,
   query: Query,
   work: (plan: RestorePlan) => Promise<T>,
@@ -87,15 +90,15 @@ export async function followPlan<T>(
     if (plan.kind === 'refusal') throw finalError(plan, query, failure);
     try {
       return await work(plan);
-    } catch (problem) {
-      if (query.request.kind === 'snapshot') throw problem;
-      if (problem instanceof BrokenChain) {
-        const key = segmentAfter(problem.lastGoodRevision, plan);
-        if (key === undefined) throw problem;
+    } catch (error) {
+      if (query.request.kind === 'snapshot') throw error;
+      if (error instanceof BrokenChangeLogError) {
+        const key = segmentAfter(error.lastGoodRevision, plan);
+        if (key === undefined) throw error;
         brokenSegments.add(key);
-      } else if (rulesOutSnapshot(problem)) unusable.set(plan.entry.id, problem.message);
-      else throw problem;
-      failure = problem;
+      } else if (rulesOutSnapshot(error)) unusable.set(plan.entry.id, error.message);
+      else throw error;
+      failure = error;
     }
   }
 }
@@ -105,34 +108,41 @@ export async function followPlan<T>(
  * which point to restore instead. A failed replay already names its own revision.
  */
 function finalError(refusal: Refusal, query: Query, failure: E2dError | undefined): E2dError {
-  if (!(failure instanceof BrokenChain)) return errorOf(refusal, query, failure);
-  if (!(failure instanceof DamagedSegment) || refusal.nearest.length === 0) return failure;
+  if (!(failure instanceof BrokenChangeLogError)) return refusalToError(refusal, query, failure);
+  if (!(failure instanceof DamagedSegmentError) || refusal.nearest.length === 0) return failure;
   const safe = lastReachable(failure, refusal, query.request);
-  const remedy = `${describeNearestPoints(refusal.nearest)} ${errorOf(refusal, query).remedy}`;
-  return new DamagedSegment({ ...failure.damage, safe }, { remedy, cause: failure.cause });
+  const remedy = `${describeNearestPoints(refusal.nearest)} ${refusalToError(refusal, query).remedy}`;
+  return new DamagedSegmentError({ ...failure.damage, safe }, { remedy, cause: failure.cause });
 }
 
 /** S15: another node may have stored some of the damaged revisions in segments of its own. */
-function lastReachable({ damage }: DamagedSegment, { nearest }: Refusal, request: RestoreRequest) {
+function lastReachable(
+  { damage }: DamagedSegmentError,
+  { nearest }: Refusal,
+  request: RestoreRequest,
+) {
   if (request.kind !== 'latest' && request.kind !== 'revision') return damage.safe;
-  const wanted = request.kind === 'latest' ? damage.last : Math.min(request.revision, damage.last);
-  const earlier = nearest.map(({ revision }) => revision).filter((revision) => revision < wanted);
+  const targetRevision =
+    request.kind === 'latest' ? damage.last : Math.min(request.revision, damage.last);
+  const earlier = nearest
+    .map(({ revision }) => revision)
+    .filter((revision) => revision < targetRevision);
   return Math.max(damage.safe, ...earlier);
 }
 
 function segmentAfter(revision: number, { legs }: RestorePlan): string | undefined {
-  const leg = legs.find(({ last }) => last > revision);
-  return leg?.chain.segments.find(({ last }) => last > revision && last >= leg.first)?.key;
+  const range = legs.find(({ last }) => last > revision);
+  return range?.chain.segments.find(({ last }) => last > revision && last >= range.first)?.key;
 }
 
-const listThem =
+const listRangesRemedy =
   'To see what can be restored, run "e2d snapshot list --ranges" with the same backup store ' +
   'options.';
-const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string }>> = {
-  gap: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
-  notCovered: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
-  noSnapshot: { code: 'E2D_SNAPSHOT_UNKNOWN', remedy: listThem },
-  damaged: { code: 'E2D_SNAPSHOT_CORRUPT', remedy: listThem },
+const errorsByReason: Readonly<Record<Refusal['reason'], { code: string; remedy: string }>> = {
+  gap: { code: 'E2D_CHAIN_BROKEN', remedy: listRangesRemedy },
+  notCovered: { code: 'E2D_CHAIN_BROKEN', remedy: listRangesRemedy },
+  noSnapshot: { code: 'E2D_SNAPSHOT_UNKNOWN', remedy: listRangesRemedy },
+  damaged: { code: 'E2D_SNAPSHOT_CORRUPT', remedy: listRangesRemedy },
   ambiguous: {
     code: 'E2D_SNAPSHOT_UNKNOWN',
     remedy:
@@ -149,12 +159,12 @@ const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string
   },
 };
 
-export function errorOf(
+export function refusalToError(
   { reason, message: refused, nearest }: Refusal,
   { request, optionFor, isReadOnly }: Partial<Query> = {},
   cause?: E2dError,
 ): E2dError {
-  const { code, remedy } = answers[reason];
+  const { code, remedy } = errorsByReason[reason];
   const message = isReadOnly
     ? refused.replace(/^Cannot restore/, 'Cannot read the data at')
     : refused;
@@ -168,7 +178,8 @@ export function errorOf(
   const jump = isInJump ? ' A restore between them made the revision number jump.' : '';
   return new E2dError(`${message} ${describeNearestPoints(nearest)}${jump}`, {
     ...options,
-    remedy: remedy === listThem ? `Use ${choices} instead.` : `${remedy} Or use ${choices}.`,
+    remedy:
+      remedy === listRangesRemedy ? `Use ${choices} instead.` : `${remedy} Or use ${choices}.`,
   });
 }
 

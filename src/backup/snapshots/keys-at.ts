@@ -10,37 +10,37 @@ import type { BackupReader } from './backup-reader.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 
-interface Reading extends Bounds {
+interface ReadContext extends Bounds {
   readonly snapshots: OpenSnapshots;
   readonly backup: BackupReader;
 }
 
 /** Downloads a plan's snapshot, and runs `read` with the file and its recorded revision. */
-export async function inSnapshot<T>(
+export async function withSnapshotFile<T>(
   { entry }: RestorePlan,
-  { snapshots, signal }: Reading,
+  { snapshots, signal }: ReadContext,
   read: (file: string, revision: number) => Promise<T>,
 ): Promise<T> {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-keys-'));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-keys-'));
   try {
-    const file = join(folder, 'content');
+    const file = join(directory, 'content');
     await requireSpaceForFile(file, contentBytesOf(entry));
     await fetchSnapshot(entry, snapshots, { to: file, signal, isScratch: true });
     return await read(file, entry.kind === 'e2d' ? entry.record.revision : Infinity);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
 /** Returns all keys that a plan restores, in latin1, each with a digest of its value. */
 export async function keysAt(
   plan: RestorePlan,
-  reading: Reading,
+  context: ReadContext,
 ): Promise<ReadonlyMap<string, string>> {
-  const keys = await inSnapshot(plan, reading, (file, revision) =>
+  const keys = await withSnapshotFile(plan, context, (file, revision) =>
     readKeysAt(file, { revision, markOf: digestOf }),
   );
-  for await (const { events } of reading.backup.changes(plan.legs)) {
+  for await (const { events } of context.backup.changes(plan.legs)) {
     for (const event of events) {
       const key = Buffer.from(event.key).toString('latin1');
       if (event.kind === 'put') keys.set(key, digestOf(event.value));

@@ -1,4 +1,4 @@
-import { histories } from '../../../machines/backup/snapshot-order.ts';
+import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { Catalogue, Listing } from '../catalogue/read-catalogue.ts';
 import type { Bounds } from '../store/object-store.ts';
 
@@ -12,7 +12,8 @@ export class PreSnapshotLister {
    * other snapshots may sort among the old ones.
    */
   async list(catalogue: Catalogue, lineage: string, bounds: Bounds): Promise<Listing> {
-    const latestOf = ({ entries }: Listing) => histories(entries).get(lineage)?.[0]?.id ?? null;
+    const latestOf = ({ entries }: Listing) =>
+      snapshotsByLineage(entries).get(lineage)?.[0]?.id ?? null;
     if (this.#latestId !== null) {
       const listing = await catalogue.list({ ...bounds, isLatestEnough: true });
       if (latestOf(listing) === this.#latestId) return listing;
@@ -22,7 +23,7 @@ export class PreSnapshotLister {
     return listing;
   }
 
-  noteTaken(id: string): void {
+  recordTaken(id: string): void {
     this.#latestId = id;
   }
 }

@@ -9,7 +9,7 @@ import type {
   StoreReading,
   TakenSnapshot,
 } from '../../../machines/backup/snapshot-facts.ts';
-import { histories } from '../../../machines/backup/snapshot-order.ts';
+import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
@@ -17,32 +17,32 @@ import type { StoreAges } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { readControl } from '../../control-store/files/read-control.ts';
-import type { MarkPlace } from '../../disk/machine-mark.ts';
+import type { MarkerLocation } from '../../disk/machine-mark.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { SnapshotManager, SnapshotRequest } from '../../runtime/host.ts';
 import { pruneStore } from '../catalogue/prune.ts';
-import { ChangeKeeper, type LogOwner } from '../change-log/change-keeper.ts';
+import { ContinuousBackup, type LogOwner } from '../change-log/change-keeper.ts';
 import { segmentFilesIn } from '../change-log/segment-files.ts';
 import { BackupHealth } from '../reports/backup-health.ts';
 import type { BackupInputs } from '../reports/snapshot-status.ts';
 import { runRestoreTest } from '../restore/restore-test.ts';
 import type { ObjectStore } from '../store/object-store.ts';
-import type { Seeker } from './backup-reader.ts';
+import type { RestoreRequester } from './backup-reader.ts';
 import { type OpenSnapshots, openSnapshots } from './open-snapshots.ts';
-import { proofStatus } from './proof-status.ts';
-import { candidatesIn, readingOf, seenByRestore } from './read-store.ts';
-import { recogniser } from './recognise-store.ts';
+import { restoreTestStatus } from './proof-status.ts';
+import { candidatesIn, seenByRestore, toStoreReading } from './read-store.ts';
+import { storeIdentityVerifier } from './recognise-store.ts';
 import type { SnapshotSchedule } from './schedule.ts';
 import { SnapshotTaker } from './snapshot-taker.ts';
 import { StoreMemory } from './store-memory.ts';
-import { type ClusterNow, StoreWatch } from './store-watch.ts';
+import { type ClusterProbes, StoreWatch } from './store-watch.ts';
 
 /** Spreads out the uploads of clusters that share a schedule and a backup store. */
 const maxJitterMs = 60_000;
 
-export interface ManagerParts extends ClusterNow {
+export interface ManagerDeps extends ClusterProbes {
   readonly config: SnapshotConfig;
   readonly clock: Clock;
   readonly stateDir: string;
@@ -50,30 +50,30 @@ export interface ManagerParts extends ClusterNow {
   readonly binaries: (signal: AbortSignal) => Promise<EtcdBinaries>;
   readonly onProblem: (message: string) => void;
   /** Where this machine remembers its backup store. */
-  readonly node: MarkPlace;
+  readonly node: MarkerLocation;
 }
 
 /** Opens the node's backup store on first use, and shares it between the parts that use it. */
 export class StoreManager implements SnapshotManager {
   readonly health: BackupHealth;
   readonly memory: StoreMemory;
-  readonly #parts: ManagerParts;
+  readonly #parts: ManagerDeps;
   readonly #watch: StoreWatch;
-  readonly #changes: ChangeKeeper;
+  readonly #continuousBackup: ContinuousBackup;
   readonly #taker: SnapshotTaker;
   #opening: Promise<OpenSnapshots> | null = null;
   #schedule: SnapshotSchedule | null = null;
   /** The store is read every few seconds, so problems of the previous read are not logged again. */
   #loggedProblems: readonly string[] = [];
 
-  constructor(parts: ManagerParts) {
+  constructor(parts: ManagerDeps) {
     this.#parts = parts;
     const open = () => this.open();
     const memory = new StoreMemory({ ...parts, open });
-    const changes = new ChangeKeeper({ ...parts, open, files: segmentFilesIn(parts.stateDir) });
-    const onTaken = (record: SnapshotRecord) => this.#noteNewest(record);
+    const changes = new ContinuousBackup({ ...parts, open, files: segmentFilesIn(parts.stateDir) });
+    const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
     this.memory = memory;
-    this.#changes = changes;
+    this.#continuousBackup = changes;
     this.#taker = new SnapshotTaker({ ...parts, open, memory, changes, onTaken });
     this.#watch = new StoreWatch(parts, { open, remember: (record) => memory.remember(record) });
     this.health = new BackupHealth(parts.clock, this.#watch);
@@ -85,17 +85,19 @@ export class StoreManager implements SnapshotManager {
   /** Opens the backup store, or returns the open one. After a failure, the next call retries. */
   async open(): Promise<OpenSnapshots> {
     const { config, node, onProblem } = this.#parts;
-    this.#opening ??= openSnapshots(config, (url) => recogniser({ url, node, onProblem }));
+    this.#opening ??= openSnapshots(config, (url) =>
+      storeIdentityVerifier({ url, node, onProblem }),
+    );
     try {
       return await this.#opening;
-    } catch (problem) {
+    } catch (error) {
       this.#opening = null;
-      throw problem;
+      throw error;
     }
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#watch.stop(), this.#changes.close()]);
+    await Promise.all([this.#watch.stop(), this.#continuousBackup.close()]);
     const opened = await this.#opening?.catch(() => null);
     opened?.close();
   }
@@ -111,7 +113,11 @@ export class StoreManager implements SnapshotManager {
 
   statusInputs(context: NodeContext): BackupInputs & { readonly storeAges: StoreAges } {
     const backupHealth = this.health.report(context);
-    return { storeAges: this.#watch.ages(), storing: this.#changes.report(), backupHealth };
+    return {
+      storeAges: this.#watch.ages(),
+      storing: this.#continuousBackup.report(),
+      backupHealth,
+    };
   }
 
   scheduledAtMs(): number | null {
@@ -123,7 +129,7 @@ export class StoreManager implements SnapshotManager {
   }
 
   /** Describes the cluster for which a snapshot is to be selected. */
-  async seeker(lineages: readonly string[], signal: AbortSignal): Promise<Seeker> {
+  async seeker(lineages: readonly string[], signal: AbortSignal): Promise<RestoreRequester> {
     const lastSeen = await this.memory.newest();
     const { version: etcdVersion } = await this.#parts.binaries(signal);
     return { lineages, lastSeen, etcdVersion };
@@ -132,23 +138,23 @@ export class StoreManager implements SnapshotManager {
   /** A restore starts a new lineage, so this machine stops expecting the old lineage's snapshot. */
   async noteRestored(plan: BootstrapPlan): Promise<void> {
     const seen = seenByRestore(plan);
-    if (seen !== null) await this.#noteNewest(seen);
+    if (seen !== null) await this.#recordNewest(seen);
   }
 
-  async #noteNewest(seen: Parameters<StoreMemory['remember']>[0]): Promise<void> {
-    this.#watch.noteNewer();
-    await this.memory.remember(seen).catch((problem) => this.#parts.onProblem(textOf(problem)));
+  async #recordNewest(seen: Parameters<StoreMemory['remember']>[0]): Promise<void> {
+    this.#watch.markListingStale();
+    await this.memory.remember(seen).catch((error) => this.#parts.onProblem(textOf(error)));
   }
 
   async read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading> {
     const snapshots = await this.open();
     const listing = await snapshots.catalogue.list({ signal, withHeirs: true });
-    for (const problem of listing.problems) {
-      if (!this.#loggedProblems.includes(problem)) this.#parts.onProblem(problem);
+    for (const error of listing.problems) {
+      if (!this.#loggedProblems.includes(error)) this.#parts.onProblem(error);
     }
     this.#loggedProblems = listing.problems;
     const seeker = await this.seeker(lineages, signal);
-    const reading = readingOf(listing, candidatesIn(listing, snapshots, seeker));
+    const reading = toStoreReading(listing, candidatesIn(listing, snapshots, seeker));
     if (!snapshots.config.controlStore) return reading;
     const { commands, owner } = await readControl(snapshots.catalogue.store.objects, { signal });
     const newestTakenAt = listing.entries
@@ -173,14 +179,16 @@ export class StoreManager implements SnapshotManager {
   }
 
   followChanges(snapshotId: string, endpoint: EtcdEndpoint): Observable<FollowedChanges> {
-    return this.#changes.follow({ snapshotId, endpoint });
+    return this.#continuousBackup.follow({ snapshotId, endpoint });
   }
 
   storeChanges(
     signal: AbortSignal,
     { areLast, owner }: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null> {
-    return areLast ? this.#changes.storeLast(signal, owner) : this.#changes.store(signal);
+    return areLast
+      ? this.#continuousBackup.storeLast(signal, owner)
+      : this.#continuousBackup.store(signal);
   }
 
   async openControl(signal: AbortSignal): Promise<ObjectStore> {
@@ -195,9 +203,9 @@ export class StoreManager implements SnapshotManager {
     const nowMs = clock.wallTime().getTime();
     const policy = config.retention;
     const report = await pruneStore(catalogue, { lineage, policy, nowMs, signal });
-    await catalogue.store.cleanUp?.(nowMs, { signal }).catch((problem: unknown) => {
+    await catalogue.store.cleanUp?.(nowMs, { signal }).catch((error: unknown) => {
       signal.throwIfAborted();
-      onProblem(textOf(problem));
+      onProblem(textOf(error));
     });
     this.#taker.lockedCount = report.locked.length;
     for (const { id, reason } of report.failed) onProblem(`Cannot remove ${id}: ${reason}`);
@@ -212,10 +220,11 @@ export class StoreManager implements SnapshotManager {
 
   async proofs(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus> {
     const { catalogue } = await this.open();
-    const own = histories((await catalogue.list({ signal })).entries).get(lineage) ?? [];
+    const ownSnapshots =
+      snapshotsByLineage((await catalogue.list({ signal })).entries).get(lineage) ?? [];
     // A restore uses the change log, even if snapshots were taken after the one that started it.
-    const base = own.filter(({ id }) => id === this.#changes.followedId);
-    return proofStatus([...base, ...own], this.#parts.clock.wallTime());
+    const base = ownSnapshots.filter(({ id }) => id === this.#continuousBackup.followedId);
+    return restoreTestStatus([...base, ...ownSnapshots], this.#parts.clock.wallTime());
   }
 
   async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
@@ -224,7 +233,7 @@ export class StoreManager implements SnapshotManager {
 }
 
 /** Most nodes have no schedule, so the cron library is loaded on demand. */
-async function scheduleOf({ config, clock }: ManagerParts): Promise<SnapshotSchedule | null> {
+async function scheduleOf({ config, clock }: ManagerDeps): Promise<SnapshotSchedule | null> {
   const { schedule, intervalMs } = config;
   if (schedule === null) return null;
   // Cron has whole minutes, so this is a whole number.

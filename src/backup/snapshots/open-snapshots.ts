@@ -27,7 +27,7 @@ export interface StoreView extends Pick<OpenSnapshots, 'keys'> {
  */
 export async function openSnapshots(
   config: SnapshotConfig,
-  recognise?: (place: string) => VerifyStoreIdentity,
+  identityVerifierFor?: (place: string) => VerifyStoreIdentity,
 ): Promise<OpenSnapshots> {
   const [keys, encryptionKey] = await Promise.all([
     readKeys(config.readKeyFiles),
@@ -36,7 +36,7 @@ export async function openSnapshots(
   const store = await openStore(config.url, config.store);
   return {
     config,
-    catalogue: new Catalogue(store, recognise?.(store.objects.place)),
+    catalogue: new Catalogue(store, identityVerifierFor?.(store.objects.place)),
     keys,
     encryptionKey,
     close: () => store.objects.close(),
@@ -52,12 +52,12 @@ export async function readKeys(files: readonly SnapshotKeyFile[]): Promise<reado
 async function readKey({ kind, path }: SnapshotKeyFile): Promise<SnapshotKey> {
   if (kind === 'ca-key') return keyFromCaKey(await readFile(path));
   if (kind === 'key-file') return keyFromFile(path);
-  return keyFromFile(path).catch(async (problem) => {
+  return keyFromFile(path).catch(async (error) => {
     try {
       return keyFromCaKey(await readFile(path));
     } catch {
       // The first error names the file, and its remedy covers both forms.
-      throw problem;
+      throw error;
     }
   });
 }

@@ -10,13 +10,13 @@ import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record
  * Returns a lineage's latest restore test result. `own` is its snapshots, newest first. The result
  * of the newest tested snapshot wins regardless of its date, because clocks may have been wrong.
  */
-export function proofStatus(own: readonly E2dEntry[], now: Date): RestoreTestStatus {
-  const newestId = own[0]?.id ?? null;
-  const proven = own.find(({ proof }) => proof !== null);
-  if (!proven?.proof) return { latest: null, ageMs: null, newestId };
-  const { provenAt } = proven.proof;
+export function restoreTestStatus(snapshots: readonly E2dEntry[], now: Date): RestoreTestStatus {
+  const newestId = snapshots[0]?.id ?? null;
+  const tested = snapshots.find(({ proof }) => proof !== null);
+  if (!tested?.proof) return { latest: null, ageMs: null, newestId };
+  const { provenAt } = tested.proof;
   return {
-    latest: reportedRestoreTest(proven.id, proven.proof),
+    latest: reportedRestoreTest(tested.id, tested.proof),
     // A future date counts as equally old, so that it does not postpone the next test.
     ageMs: Math.abs(now.getTime() - Date.parse(provenAt)),
     newestId,
@@ -31,8 +31,8 @@ export function reportedRestoreTest(
   proof: RestoreTestRecord,
 ): SnapshotRestoreTest {
   const { provenAt, rtoMs, withoutChanges } = proof;
-  const before = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
-  const sentence = `${before}${proof.sentence}`;
+  const prefix = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
+  const sentence = `${prefix}${proof.sentence}`;
   return { snapshotId, outcome: reportedTestOutcome(proof), sentence, provenAt, rtoMs };
 }
 

@@ -8,7 +8,7 @@ import { digestOf } from '../../../machines/digest.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
-import type { Seeker } from './backup-reader.ts';
+import type { RestoreRequester } from './backup-reader.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 
 /** Returns what a machine records about a restore, or null if the plan used no backup store. */
@@ -22,7 +22,7 @@ export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
 export function candidatesIn(
   listing: Pick<Listing, 'entries' | 'unknown'>,
   { keys }: Pick<OpenSnapshots, 'keys'>,
-  seeker: Seeker,
+  seeker: RestoreRequester,
 ): Candidates {
   return candidatesOf(listing, { ...seeker, keyIds: keys.map(({ id }) => id) });
 }
@@ -31,14 +31,14 @@ export function candidatesIn(
  * Determines from a listing what a cluster without data can restore. The result is `empty` only if
  * there is nothing at all. A backup store with only unusable snapshots counts as unreadable (S1).
  */
-export function readingOf(listing: Listing, candidates: Candidates): StoreReading {
+export function toStoreReading(listing: Listing, candidates: Candidates): StoreReading {
   return {
-    ...conclusionOf(listing, candidates),
+    ...classifyListing(listing, candidates),
     content: digestOf(listing.names.join()).slice(-8),
   };
 }
 
-function conclusionOf(
+function classifyListing(
   { names, entries, problems, unfinished }: Listing,
   candidates: Candidates,
 ): StoreReading {
@@ -51,7 +51,7 @@ function conclusionOf(
   }
   const [first] = candidates.candidates;
   if (first !== undefined && candidates.inDoubt.length > 0) {
-    return { fact: 'inDoubt', sentence: doubtOf(candidates.inDoubt, first) };
+    return { fact: 'inDoubt', sentence: inDoubtMessage(candidates.inDoubt, first) };
   }
   if (first !== undefined) {
     const reason = candidates.reasons.get(first.id);
@@ -59,18 +59,18 @@ function conclusionOf(
     return { fact: 'snapshot', sentence, ...originOf(first) };
   }
   if (entries.length === 0 && problems.length === 0) {
-    const [begun] = unfinished;
-    if (begun === undefined)
+    const [upload] = unfinished;
+    if (upload === undefined)
       return { fact: 'empty', sentence: 'the backup store has no snapshots' };
     // S1: either a cluster started this upload, or the backup store is still being copied here.
     return {
       fact: 'unreadable',
       sentence:
-        `the backup store has only an incomplete upload of snapshot ${begun.id}; remove that ` +
+        `the backup store has only an incomplete upload of snapshot ${upload.id}; remove that ` +
         "directory if that cluster's data is no longer needed",
     };
   }
-  const why = [
+  const reasons = [
     ...candidates.passedOver.map(({ id, sentence }) => `${id}: ${sentence}`),
     ...problems,
   ];
@@ -78,11 +78,11 @@ function conclusionOf(
     names.length === 0
       ? 'the backup store is unexpectedly empty'
       : `none of the ${entries.length + problems.length} snapshots in the backup store is usable`;
-  return { fact: 'unreadable', sentence: `${found}: ${why.slice(0, 3).join('; ')}` };
+  return { fact: 'unreadable', sentence: `${found}: ${reasons.slice(0, 3).join('; ')}` };
 }
 
 /** Returns the reason why the newest readable snapshot is not restored automatically. */
-function doubtOf(inDoubt: readonly UnknownSnapshot[], { id }: SnapshotEntry): string {
+function inDoubtMessage(inDoubt: readonly UnknownSnapshot[], { id }: SnapshotEntry): string {
   const [one, ...others] = inDoubt;
   const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
   return (
@@ -91,7 +91,7 @@ function doubtOf(inDoubt: readonly UnknownSnapshot[], { id }: SnapshotEntry): st
   );
 }
 
-export interface Chosen {
+export interface SnapshotSelection {
   readonly id: string;
   /** The snapshot with the changes to replay on it, as an operator would name it. */
   readonly name?: string;
@@ -117,17 +117,17 @@ export function refuseUnconfirmed({
   insteadOf,
   foundFit,
   newestSeen,
-}: Chosen): void {
+}: SnapshotSelection): void {
   const [newer] = insteadOf;
   if (newer === undefined) return;
-  const whole = insteadOf.find((one) => one.id === newestSeen || foundFit?.includes(one.id));
-  if (whole === undefined && (foundFit === null || foundFit.includes(id))) return;
-  const why =
-    whole === undefined
+  const onceIntact = insteadOf.find((one) => one.id === newestSeen || foundFit?.includes(one.id));
+  if (onceIntact === undefined && (foundFit === null || foundFit.includes(id))) return;
+  const reasons =
+    onceIntact === undefined
       ? `only this node found the newer snapshot ${newer.id} unusable: ${newer.sentence}`
-      : `the newer snapshot ${whole.id} was intact when a node last saw it, and a copy of the ` +
-        `backup store may still be in progress: ${whole.sentence}`;
-  throw new E2dError(`Not restoring snapshot ${id} yet, because ${why}`, {
+      : `the newer snapshot ${onceIntact.id} was intact when a node last saw it, and a copy of the ` +
+        `backup store may still be in progress: ${onceIntact.sentence}`;
+  throw new E2dError(`Not restoring snapshot ${id} yet, because ${reasons}`, {
     code: 'E2D_SNAPSHOT_UNCONFIRMED',
     remedy: `e2d keeps trying. To restore from the older snapshot now, run "e2d restore ${name}".`,
   });

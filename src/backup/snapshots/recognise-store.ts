@@ -1,23 +1,23 @@
 import type { UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
 import {
-  type MachineMark,
-  type MarkPlace,
-  markPathOf,
-  readMark,
+  type MachineMarker,
+  type MarkerLocation,
+  markerPathOf,
+  readMachineMarker,
   type SeenSnapshot,
-  writeMark,
+  writeMachineMarker,
 } from '../../disk/machine-mark.ts';
 import { missingMount, readMounts, realPathOf } from '../../disk/mounts.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { VerifyStoreIdentity } from '../catalogue/read-catalogue.ts';
 import { fileStoreError } from '../store/file-fault.ts';
-import { limited } from '../store/limited-files.ts';
+import { withCallLimit } from '../store/limited-files.ts';
 
 /** A configured backup store, and the node that uses it. */
-export interface StoreUse {
+export interface StoreIdentityOptions {
   /** The backup store's URL, without credentials. */
   readonly url: string;
-  readonly node: MarkPlace;
+  readonly node: MarkerLocation;
   /**
    * True for a CLI command, which reads the node's record if it is allowed to, and never writes it.
    */
@@ -30,19 +30,19 @@ export interface StoreUse {
  * backup store is incomplete.
  */
 export async function rememberNewest(
-  use: Pick<StoreUse, 'url' | 'node'>,
+  options: Pick<StoreIdentityOptions, 'url' | 'node'>,
   newest: SeenSnapshot,
 ): Promise<void> {
-  const store = await storeKnown(use);
-  if (store !== null) await writeMark(use.node, { store: { ...store, newest } });
+  const store = await readKnownStore(options);
+  if (store !== null) await writeMachineMarker(options.node, { store: { ...store, newest } });
 }
 
 /** Returns this machine's record of the backup store, or null if it has none for this URL. */
-export async function storeKnown({
+export async function readKnownStore({
   url,
   node,
-}: Pick<StoreUse, 'url' | 'node'>): Promise<MachineMark['store']> {
-  const store = (await readMark(node))?.store ?? null;
+}: Pick<StoreIdentityOptions, 'url' | 'node'>): Promise<MachineMarker['store']> {
+  const store = (await readMachineMarker(node))?.store ?? null;
   return store?.url === url ? store : null;
 }
 
@@ -52,36 +52,40 @@ export async function storeKnown({
  * the marker is rewritten, if it has the newest known snapshot. The marker is the oldest file in a
  * backup store, so an expiry rule deletes it first.
  */
-export function recogniser({
+export function storeIdentityVerifier({
   url,
   node,
   onProblem,
   isVisitor = false,
-}: StoreUse): VerifyStoreIdentity {
-  return async (mark, holds) => {
-    const remembered = isVisitor ? readMark(node).catch(() => null) : readMark(node);
-    const used = (await remembered)?.store ?? null;
-    const known = used?.url === url ? used.id : null;
-    const newest = newestKnown(used, url, isVisitor);
+}: StoreIdentityOptions): VerifyStoreIdentity {
+  return async (mark, hasSnapshot) => {
+    const remembered = isVisitor
+      ? readMachineMarker(node).catch(() => null)
+      : readMachineMarker(node);
+    const knownStore = (await remembered)?.store ?? null;
+    const known = knownStore?.url === url ? knownStore.id : null;
+    const newest = newestKnown(knownStore, url, isVisitor);
     if (known === null && mark === null) {
       await refuseBareMountPoint(url);
-      return newest && missed(newest, await markPathOf(node));
+      return newest && missingSnapshot(newest, await markerPathOf(node));
     }
-    const isMarked = mark !== null && (known === null || [null, known].includes(mark.id));
-    if (!isMarked && !(newest !== null && (await holds(newest.id)))) {
+    const hasExpectedMarker = mark !== null && (known === null || [null, known].includes(mark.id));
+    if (!hasExpectedMarker && !(newest !== null && (await hasSnapshot(newest.id)))) {
       const found = mark === null ? 'lacks the marker file of the' : 'is not the';
-      throw strange(
+      throw wrongStoreError(
         `${url} ${found} backup store that this node used before. Check that its disk or share ` +
           'is mounted. If that backup store is permanently lost, remove ' +
-          `${await markPathOf(node)}.`,
+          `${await markerPathOf(node)}.`,
       );
     }
     const id = mark?.id ?? null;
     if (id !== null && id !== known && !isVisitor) {
       const store = { url, id, ...(newest === null ? {} : { newest }) };
-      await writeMark(node, { store }).catch((problem) => onProblem(forgets(problem)));
+      await writeMachineMarker(node, { store }).catch((problem) =>
+        onProblem(cannotRecordMessage(problem)),
+      );
     }
-    return newest && missed(newest, await markPathOf(node));
+    return newest && missingSnapshot(newest, await markerPathOf(node));
   };
 }
 
@@ -91,16 +95,19 @@ export function recogniser({
  * store.
  */
 function newestKnown(
-  used: MachineMark['store'],
+  knownStore: MachineMarker['store'],
   url: string,
   isVisitor: boolean,
 ): SeenSnapshot | null {
-  const newest = used?.newest ?? null;
-  if (used === null || newest === null || used.url === url) return newest;
-  return isVisitor ? null : { ...newest, seenAt: newest.seenAt ?? used.url };
+  const newest = knownStore?.newest ?? null;
+  if (knownStore === null || newest === null || knownStore.url === url) return newest;
+  return isVisitor ? null : { ...newest, seenAt: newest.seenAt ?? knownStore.url };
 }
 
-function missed({ id, lineage, seenAt }: SeenSnapshot, file: string | null): UnknownSnapshot {
+function missingSnapshot(
+  { id, lineage, seenAt }: SeenSnapshot,
+  file: string | null,
+): UnknownSnapshot {
   const problem =
     seenAt === undefined
       ? `Snapshot ${id}, the newest that this node has seen in the backup store, is missing or ` +
@@ -116,22 +123,22 @@ function missed({ id, lineage, seenAt }: SeenSnapshot, file: string | null): Unk
 async function refuseBareMountPoint(url: string): Promise<void> {
   const [, path] = /^file:\/\/(\/.*)$/s.exec(url) ?? [];
   if (path === undefined) return;
-  const real = await limited(realPathOf)(path).catch((problem: unknown) => {
+  const real = await withCallLimit(realPathOf)(path).catch((problem: unknown) => {
     throw fileStoreError(problem, url, 'resolve its path');
   });
   const missing = missingMount(real, await readMounts());
   if (missing === null) return;
-  throw strange(`The backup store ${url} is on ${missing}, which is not mounted.`);
+  throw wrongStoreError(`The backup store ${url} is on ${missing}, which is not mounted.`);
 }
 
-function strange(message: string): E2dError {
+function wrongStoreError(message: string): E2dError {
   return new E2dError(message, {
     code: 'E2D_STORE_STRANGE',
     remedy: 'Until then, e2d ignores the content of this location and writes nothing to it.',
   });
 }
 
-function forgets(problem: unknown): string {
+function cannotRecordMessage(problem: unknown): string {
   return (
     `Cannot record the backup store on this machine (${textOf(problem)}), so an empty mount ` +
     'point could be mistaken for an empty backup store. Set $STATE_DIRECTORY to a writable ' +

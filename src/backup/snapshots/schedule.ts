@@ -1,7 +1,7 @@
 import type { Clock } from '../../clock/clock.ts';
 import { timesOf } from '../../config/cron.ts';
 
-interface ScheduleParts {
+interface ScheduleDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'wallTime'>;
   /** A delay added to each run, so that clusters do not all write at the same time. */
   readonly lateMs: number;
@@ -10,14 +10,14 @@ interface ScheduleParts {
 /** A snapshot schedule, which is polled to find out whether a snapshot is due. */
 export class SnapshotSchedule {
   readonly #expression: string;
-  readonly #parts: ScheduleParts;
+  readonly #parts: ScheduleDeps;
   #nextMs: number;
   #latestMs: number | null = null;
 
-  constructor(expression: string, parts: ScheduleParts) {
+  constructor(expression: string, parts: ScheduleDeps) {
     this.#expression = expression;
     this.#parts = parts;
-    this.#nextMs = this.#after(parts.clock.wallTime());
+    this.#nextMs = this.#nextRunAfter(parts.clock.wallTime());
   }
 
   /**
@@ -28,12 +28,12 @@ export class SnapshotSchedule {
     const now = clock.wallTime();
     if (now.getTime() >= this.#nextMs + lateMs) {
       this.#latestMs = clock.nowMs();
-      this.#nextMs = this.#after(now);
+      this.#nextMs = this.#nextRunAfter(now);
     }
     return this.#latestMs;
   }
 
-  #after(from: Date): number {
+  #nextRunAfter(from: Date): number {
     return timesOf(this.#expression, from, 1)[0] ?? Number.POSITIVE_INFINITY;
   }
 }

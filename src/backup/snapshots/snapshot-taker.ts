@@ -1,12 +1,12 @@
 import { newestIfCurrent, storedLineageState } from '../../../machines/backup/past.ts';
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
-import { type E2dEntry, histories } from '../../../machines/backup/snapshot-order.ts';
+import { type E2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
-import { electorateOf } from '../../../machines/quorum.ts';
+import { votersKeyOf } from '../../../machines/quorum.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import type { SnapshotRequest } from '../../runtime/host.ts';
-import type { ChangeKeeper } from '../change-log/change-keeper.ts';
+import type { ContinuousBackup } from '../change-log/change-keeper.ts';
 import { findLogToContinue } from '../change-log/continue-behind.ts';
 import { PreSnapshotLister } from './list-to-take.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
@@ -18,12 +18,12 @@ const hashEveryMs = 3_600_000;
 /** Retention may keep this many snapshots beyond the configured count, for other reasons. */
 const extraSnapshots = 10;
 
-interface TakerParts {
+interface TakerDeps {
   readonly config: SnapshotConfig;
   readonly clock: Clock;
   readonly open: () => Promise<OpenSnapshots>;
   readonly memory: StoreMemory;
-  readonly changes: ChangeKeeper;
+  readonly changes: ContinuousBackup;
   readonly onTaken: (record: SnapshotRecord) => Promise<void>;
   readonly onProblem: (message: string) => void;
 }
@@ -34,17 +34,17 @@ export class SnapshotTaker {
   secured: TakenSnapshot | null = null;
   /** The number of expired snapshots that the storage service does not allow to be deleted yet. */
   lockedCount = 0;
-  readonly #parts: TakerParts;
-  readonly #toTake = new PreSnapshotLister();
+  readonly #parts: TakerDeps;
+  readonly #lister = new PreSnapshotLister();
   /**
    * Settles once cancelled snapshots are gone from the backup store. Until then, one of them could
    * be listed and cause the next snapshot to be skipped.
    */
   #cleanedUp: Promise<unknown> = Promise.resolve();
   /** The monotonic time at which etcd last failed to return a hash. */
-  #hashMissedMs: number | null = null;
+  #hashFailedAtMs: number | null = null;
 
-  constructor(parts: TakerParts) {
+  constructor(parts: TakerDeps) {
     this.#parts = parts;
   }
 
@@ -62,56 +62,58 @@ export class SnapshotTaker {
 
   async #take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
     const snapshots = await this.#parts.open();
-    const listing = await this.#toTake.list(snapshots.catalogue, request.lineage, { signal });
+    const listing = await this.#lister.list(snapshots.catalogue, request.lineage, { signal });
     if (listing.mark === null) await this.#parts.memory.markStore(signal);
-    const own = histories(listing.entries).get(request.lineage) ?? [];
+    const ownSnapshots = snapshotsByLineage(listing.entries).get(request.lineage) ?? [];
     const past = storedLineageState(listing, request.lineage);
     const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status({ signal });
     const { members } = await request.endpoint.memberList({ signal });
     const encryptionKeyId = snapshots.encryptionKey?.id ?? null;
-    const now = { ...status, raftIndex, members, encryptionKeyId };
-    const current = newestIfCurrent(past, now);
+    const currentState = { ...status, raftIndex, members, encryptionKeyId };
+    const current = newestIfCurrent(past, currentState);
     if (current !== null && current.id !== request.replaces) {
-      return { kind: 'skipped', ...this.#taken(current) };
+      return { kind: 'skipped', ...this.#summaryOf(current) };
     }
     const { clock, config, changes, onProblem, onTaken } = this.#parts;
-    const continuing = { ...request, snapshots, listing, clock, signal };
-    const continued = request.mayContinue && (await findLogToContinue(past, now, continuing));
+    const continueOptions = { ...request, snapshots, listing, clock, signal };
+    const continued =
+      request.mayContinue && (await findLogToContinue(past, currentState, continueOptions));
     if (continued)
-      return { kind: 'continued', ...this.#taken(continued.record), atMs: continued.atMs };
-    const withHashKv = this.#wantsHash(own, request);
+      return { kind: 'continued', ...this.#summaryOf(continued.record), atMs: continued.atMs };
+    const withHashKv = this.#isHashDue(ownSnapshots, request);
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, withHashKv, onProblem, signal };
-    const save = (more: Pick<TakeRequest, 'onBegun'>) =>
-      takeAndUploadSnapshot(snapshots, { ...taking, ...more });
+    const save = (extra: Pick<TakeRequest, 'onBegun'>) =>
+      takeAndUploadSnapshot(snapshots, { ...taking, ...extra });
     const record = await (request.startsLog
       ? changes.followDuring(request.endpoint, (onBegun) => save({ onBegun }))
       : save({}));
-    this.#toTake.noteTaken(record.id);
-    if (withHashKv && record.hashKv === null) this.#hashMissedMs = clock.nowMs();
+    this.#lister.recordTaken(record.id);
+    if (withHashKv && record.hashKv === null) this.#hashFailedAtMs = clock.nowMs();
     await onTaken(record);
     const limit = (config.retention.count ?? Number.POSITIVE_INFINITY) + extraSnapshots;
-    const tooMany = own.length - this.lockedCount >= limit ? { isOneTooMany: true as const } : {};
-    return { kind: 'taken', ...this.#taken(record), ...tooMany };
+    const tooMany =
+      ownSnapshots.length - this.lockedCount >= limit ? { isOneTooMany: true as const } : {};
+    return { kind: 'taken', ...this.#summaryOf(record), ...tooMany };
   }
 
-  #taken({ id, revision, raftIndex, members, stored }: SnapshotRecord) {
+  #summaryOf({ id, revision, raftIndex, members, stored }: SnapshotRecord) {
     return {
       id,
       revision,
       raftIndex,
-      electorate: electorateOf(members),
+      electorate: votersKeyOf(members),
       storedBytes: stored.sizeBytes,
       atMs: this.#parts.clock.nowMs(),
     };
   }
 
-  #wantsHash(own: readonly E2dEntry[], { startsLog }: SnapshotRequest): boolean {
-    const missedMs = this.#hashMissedMs;
-    if (missedMs !== null && this.#parts.clock.nowMs() - missedMs < hashEveryMs) return false;
+  #isHashDue(ownSnapshots: readonly E2dEntry[], { startsLog }: SnapshotRequest): boolean {
+    const failedAtMs = this.#hashFailedAtMs;
+    if (failedAtMs !== null && this.#parts.clock.nowMs() - failedAtMs < hashEveryMs) return false;
     // Until there is a segment, only the hash lets another node continue the change log.
     if (startsLog) return true;
-    const hashed = own.find(({ record }) => record.hashKv !== null);
+    const hashed = ownSnapshots.find(({ record }) => record.hashKv !== null);
     const nowMs = this.#parts.clock.wallTime().getTime();
     // A snapshot can be dated in the future if a clock was wrong.
     return hashed === undefined || Math.abs(nowMs - Date.parse(hashed.takenAt)) >= hashEveryMs;

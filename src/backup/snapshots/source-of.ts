@@ -7,7 +7,7 @@ const hashTimeoutMs = 5 * 60_000;
 const readTimeoutMs = 5_000;
 
 /** An etcd member as a source of snapshots. */
-export function sourceOf(endpoint: EtcdEndpoint): SnapshotSource {
+export function snapshotSourceOf(endpoint: EtcdEndpoint): SnapshotSource {
   return {
     status: (bounds) => endpoint.status(bounds),
     members: async (bounds) =>
@@ -18,7 +18,7 @@ export function sourceOf(endpoint: EtcdEndpoint): SnapshotSource {
     isSilent: (bounds) =>
       endpoint.serializableRead({ ...bounds, timeoutMs: readTimeoutMs }).then(
         () => false,
-        (problem) => problem instanceof EtcdFault && problem.code === 'deadline',
+        (error) => error instanceof EtcdFault && error.code === 'deadline',
       ),
   };
 }

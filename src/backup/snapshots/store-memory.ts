@@ -1,16 +1,16 @@
 import { revisionsOf } from '../../../machines/backup/past.ts';
 import { deadline } from '../../clock/deadline.ts';
-import type { MarkPlace, SeenSnapshot } from '../../disk/machine-mark.ts';
+import type { MarkerLocation, SeenSnapshot } from '../../disk/machine-mark.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { markStore } from '../catalogue/store-mark.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
-import { rememberNewest, storeKnown } from './recognise-store.ts';
+import { readKnownStore, rememberNewest } from './recognise-store.ts';
 
 /** A rebuild can do without the backup store, so it waits no longer than this for the listing. */
-const listWithinMs = 15_000;
+const listTimeoutMs = 15_000;
 
-interface MemoryParts {
-  readonly node: MarkPlace;
+interface MemoryDeps {
+  readonly node: MarkerLocation;
   readonly open: () => Promise<OpenSnapshots>;
   readonly onProblem: (message: string) => void;
 }
@@ -20,20 +20,20 @@ type Remembered = Required<Pick<SeenSnapshot, 'id' | 'lineage' | 'revision'>> &
 
 /** What this machine remembers about its backup store: the store's id and newest snapshot (S1). */
 export class StoreMemory {
-  readonly #parts: MemoryParts;
+  readonly #parts: MemoryDeps;
 
-  constructor(parts: MemoryParts) {
+  constructor(parts: MemoryDeps) {
     this.#parts = parts;
   }
 
   /** The newest snapshot of this cluster that this machine has seen in the backup store. */
   async newest(): Promise<SeenSnapshot | undefined> {
-    return (await this.#known())?.newest;
+    return (await this.#knownStore())?.newest;
   }
 
   async remember({ id, lineage, revision, isChosen }: Remembered): Promise<void> {
     const seen = { id, lineage, revision, ...(isChosen ? { isChosen } : {}) };
-    return rememberNewest(await this.#use(), seen);
+    return rememberNewest(await this.#storeIdentity(), seen);
   }
 
   /**
@@ -41,33 +41,33 @@ export class StoreMemory {
    * the store cannot be read, returns only what this machine remembers, so a rebuild can continue.
    */
   async revisionsSeen(signal: AbortSignal): Promise<readonly number[]> {
-    const within = deadline(listWithinMs, signal);
-    const known: number[] = [];
+    const listSignal = deadline(listTimeoutMs, signal);
+    const rememberedRevisions: number[] = [];
     try {
-      known.push((await this.newest())?.revision ?? 0);
+      rememberedRevisions.push((await this.newest())?.revision ?? 0);
       const { catalogue } = await this.#parts.open();
-      const { entries } = await catalogue.list({ signal: within });
-      return [...revisionsOf(entries), ...known];
-    } catch (problem) {
+      const { entries } = await catalogue.list({ signal: listSignal });
+      return [...revisionsOf(entries), ...rememberedRevisions];
+    } catch (error) {
       signal.throwIfAborted();
-      this.#parts.onProblem(textOf(problem));
-      return known;
+      this.#parts.onProblem(textOf(error));
+      return rememberedRevisions;
     }
   }
 
   /** Marks an unmarked store. A remembered id is reused, because absent nodes expect it too. */
   async markStore(signal: AbortSignal): Promise<void> {
     const { catalogue } = await this.#parts.open();
-    await markStore(catalogue.store.objects, { signal }, (await this.#known())?.id);
+    await markStore(catalogue.store.objects, { signal }, (await this.#knownStore())?.id);
     // Reading the mark makes this machine remember it.
     await catalogue.mark({ signal });
   }
 
-  async #known() {
-    return storeKnown(await this.#use());
+  async #knownStore() {
+    return readKnownStore(await this.#storeIdentity());
   }
 
-  async #use() {
+  async #storeIdentity() {
     const { catalogue } = await this.#parts.open();
     return { url: catalogue.store.objects.place, node: this.#parts.node };
   }

@@ -4,8 +4,8 @@ import { storedLineageState } from '../../../machines/backup/past.ts';
 import { type RollBack, recentRollBack } from '../../../machines/backup/roll-back.ts';
 import {
   type E2dEntry,
-  histories,
   latestHistory,
+  snapshotsByLineage,
   takenAtMs,
 } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
@@ -17,12 +17,12 @@ import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { SnapshotArrivalWatch } from './arrivals.ts';
-import { ChainWatch, type ChangesEnd } from './chain-watch.ts';
+import { ChangeLogTracker, type ChangesEnd } from './chain-watch.ts';
 import type { StoreView } from './open-snapshots.ts';
-import { failedRestoreTestWarning, proofStatus } from './proof-status.ts';
+import { failedRestoreTestWarning, restoreTestStatus } from './proof-status.ts';
 
 /** The delay before a node first reads the backup store. */
-const firstLookMs = 2_000;
+const firstCheckDelayMs = 2_000;
 
 const statusTimeoutMs = 3_000;
 
@@ -30,10 +30,10 @@ const statusTimeoutMs = 3_000;
  * The longest interval between reads. If only one node has seen a snapshot, that knowledge is lost
  * with the node.
  */
-const lookEveryMs = 60_000;
+const maxCheckIntervalMs = 60_000;
 
 /** The pause after a failed read, and while the backup is behind. */
-const lookSoonMs = 10_000;
+const retryIntervalMs = 10_000;
 
 /** The newest revision that a snapshot and its change log can restore. */
 export interface RestorePoint {
@@ -56,7 +56,7 @@ export interface RestorePoints {
 }
 
 /** What a node knows about the cluster that is being backed up. */
-export interface ClusterNow {
+export interface ClusterProbes {
   /** Returns the lineage of the running cluster; null while none is known. */
   readonly lineage: () => Promise<string | null>;
   /** Returns the running cluster's revision, or null if it does not respond. */
@@ -71,20 +71,20 @@ export function revisionOf(endpoint: EtcdEndpoint): Promise<number | null> {
   );
 }
 
-interface WatchParts extends ClusterNow {
+interface StoreWatchDeps extends ClusterProbes {
   readonly config: Pick<SnapshotConfig, 'intervalMs' | 'backupDelayMs'>;
   readonly clock: Clock;
-  readonly onProblem: (sentence: string) => void;
+  readonly onProblem: (message: string) => void;
 }
 
-interface Watched {
+interface WatchedStore {
   readonly open: () => Promise<StoreView>;
   /** Records the newest snapshot on this machine. */
   readonly remember: (record: SnapshotRecord) => Promise<void>;
 }
 
 /** A cluster's stored snapshots, newest first, and when they were read. */
-interface ReadStore {
+interface LastStoreRead {
   readonly own: readonly E2dEntry[];
   /** Null if there is no change log. */
   readonly changes: ChangesEnd | null;
@@ -98,27 +98,27 @@ interface ReadStore {
  * This class reports what each node sees there, before that node needs to restore.
  */
 export class StoreWatch {
-  readonly #parts: WatchParts;
-  readonly #store: Watched;
-  readonly #ending = new AbortController();
+  readonly #parts: StoreWatchDeps;
+  readonly #store: WatchedStore;
+  readonly #stopController = new AbortController();
   readonly #arrivals: SnapshotArrivalWatch;
-  readonly #chain = new ChainWatch();
+  readonly #logTracker = new ChangeLogTracker();
   #watching: Promise<void> | null = null;
   /** A warning if the location holds a different backup store than expected, or null. */
-  #strangeness: string | null = null;
+  #wrongStoreWarning: string | null = null;
   /** A warning if the cluster was recently rolled back, or null. */
-  #rollBack: string | null = null;
+  #rollbackWarning: string | null = null;
   /** A warning if the backup store has snapshots of a cluster that replaced this one, or null. */
-  #successor: string | null = null;
+  #successorWarning: string | null = null;
   /** A warning if no new snapshots are arriving, or null. */
-  #standstill: string | null = null;
+  #stalledWarning: string | null = null;
   /** Null until the store was read for the first time. */
-  #read: ReadStore | null = null;
+  #lastRead: LastStoreRead | null = null;
   #points: Omit<RestorePoints, 'isOverdue'> | null = null;
-  #isReadOften = false;
+  #isFastPolling = false;
   #isListingStale = false;
 
-  constructor(parts: WatchParts, store: Watched) {
+  constructor(parts: StoreWatchDeps, store: WatchedStore) {
     this.#parts = parts;
     this.#store = store;
     const { intervalMs, backupDelayMs } = parts.config;
@@ -126,75 +126,80 @@ export class StoreWatch {
   }
 
   begin(): void {
-    this.#watching ??= this.#lookAgain(this.#ending.signal).catch(() => undefined);
+    this.#watching ??= this.#poll(this.#stopController.signal).catch(() => undefined);
   }
 
   async stop(): Promise<void> {
-    this.#ending.abort();
+    this.#stopController.abort();
     await this.#watching;
   }
 
   get isStandingStill(): boolean {
-    return this.#standstill !== null;
+    return this.#stalledWarning !== null;
   }
 
   warnings(): readonly string[] {
-    const { latest } = proofStatus(this.#read?.own ?? [], this.#parts.clock.wallTime());
+    const { latest } = restoreTestStatus(this.#lastRead?.own ?? [], this.#parts.clock.wallTime());
     return [
-      ...[this.#strangeness, this.#successor, this.#rollBack, this.#standstill],
+      ...[
+        this.#wrongStoreWarning,
+        this.#successorWarning,
+        this.#rollbackWarning,
+        this.#stalledWarning,
+      ],
       failedRestoreTestWarning(latest),
     ].filter((one) => one !== null);
   }
 
   ages(): StoreAges {
-    return this.#read === null ? {} : agesOf(this.#read, this.#parts.clock);
+    return this.#lastRead === null ? {} : agesOf(this.#lastRead, this.#parts.clock);
   }
 
   restorePoints(): RestorePoints | null {
     if (this.#points === null) return null;
     const ageMs = this.#parts.clock.nowMs() - this.#points.atMs;
-    return { ...this.#points, isOverdue: ageMs > this.#longestPauseMs + 2 * lookSoonMs };
+    return { ...this.#points, isOverdue: ageMs > this.#maxIntervalMs + 2 * retryIntervalMs };
   }
 
   /** Call this before recording a newer snapshot, so that a read in progress does not undo it. */
-  noteNewer(): void {
+  markListingStale(): void {
     this.#isListingStale = true;
   }
 
   /** While the backup is behind, reads are more frequent, so that its recovery shows soon. */
-  readOften(isWanted: boolean): void {
-    this.#isReadOften = isWanted;
+  readOften(isEnabled: boolean): void {
+    this.#isFastPolling = isEnabled;
   }
 
-  get #longestPauseMs(): number {
-    return Math.min(this.#parts.config.intervalMs, lookEveryMs);
+  get #maxIntervalMs(): number {
+    return Math.min(this.#parts.config.intervalMs, maxCheckIntervalMs);
   }
 
-  async #lookAgain(signal: AbortSignal): Promise<void> {
+  async #poll(signal: AbortSignal): Promise<void> {
     const { clock, onProblem } = this.#parts;
-    let [pauseMs, dueMs] = [firstLookMs, 0];
+    let [pauseMs, dueMs] = [firstCheckDelayMs, 0];
     await pause(pauseMs, clock, signal);
     await pollUntilAborted(
       async () => {
-        if (this.#isReadOften || clock.nowMs() >= dueMs) {
-          const failure = await this.#look(signal).then(
+        if (this.#isFastPolling || clock.nowMs() >= dueMs) {
+          const failure = await this.#check(signal).then(
             () => null,
             (problem: unknown) => ({ problem }),
           );
-          const strangeness = wrongStoreWarning(failure?.problem);
-          if (strangeness !== null && strangeness !== this.#strangeness) onProblem(strangeness);
-          this.#strangeness = strangeness;
-          pauseMs = Math.min(pauseMs * 2, this.#longestPauseMs);
-          dueMs = clock.nowMs() + (failure === null ? pauseMs : Math.min(pauseMs, lookSoonMs));
+          const warning = wrongStoreWarning(failure?.problem);
+          if (warning !== null && warning !== this.#wrongStoreWarning) onProblem(warning);
+          this.#wrongStoreWarning = warning;
+          pauseMs = Math.min(pauseMs * 2, this.#maxIntervalMs);
+          dueMs = clock.nowMs() + (failure === null ? pauseMs : Math.min(pauseMs, retryIntervalMs));
         }
-        return Math.min(lookSoonMs, Math.max(1, dueMs - clock.nowMs()));
+        return Math.min(retryIntervalMs, Math.max(1, dueMs - clock.nowMs()));
       },
       clock,
       signal,
     );
   }
 
-  async #look(signal: AbortSignal): Promise<void> {
+  async #check(signal: AbortSignal): Promise<void> {
     const { clock, config } = this.#parts;
     const startedMs = clock.nowMs();
     this.#isListingStale = false;
@@ -202,23 +207,23 @@ export class StoreWatch {
     const { entries, unknown } = await catalogue.list({ signal, isLatestEnough: true });
     const lineage = await this.#parts.lineage();
     if (lineage === null) return;
-    const own = histories(entries).get(lineage) ?? [];
+    const own = snapshotsByLineage(entries).get(lineage) ?? [];
     const changes =
       config.backupDelayMs === null
         ? null
-        : await this.#chain.look(catalogue.store.objects, own, { signal });
-    this.#read = { own, changes, atMs: clock.nowMs() };
-    this.#points = { lineage, atMs: startedMs, ...restorePointsOf(own, this.#chain) };
+        : await this.#logTracker.look(catalogue.store.objects, own, { signal });
+    this.#lastRead = { own, changes, atMs: clock.nowMs() };
+    this.#points = { lineage, atMs: startedMs, ...restorePointsOf(own, this.#logTracker) };
     const nowMs = clock.wallTime().getTime();
-    this.#rollBack = rollBackWarning(recentRollBack(entries, { lineage, nowMs }));
-    this.#successor = successorWarning(currentLineage(entries, lineage), lineage);
+    this.#rollbackWarning = rollBackWarning(recentRollBack(entries, { lineage, nowMs }));
+    this.#successorWarning = successorWarning(currentLineage(entries, lineage), lineage);
     const { newest, isInDoubt } = storedLineageState({ entries, unknown }, lineage);
-    const missedMs = this.#arrivals.missedFor({
-      newest: furthest(newest?.record ?? null, changes),
+    const overdueMs = this.#arrivals.overdueMs({
+      newest: latestProgress(newest?.record ?? null, changes),
       revision: await this.#parts.revision(),
       nowMs: clock.nowMs(),
     });
-    this.#standstill = missedMs === null ? null : noNewSnapshotsWarning(catalogue, missedMs);
+    this.#stalledWarning = overdueMs === null ? null : noNewSnapshotsWarning(catalogue, overdueMs);
     // S1: record it immediately, even without quorum, because any survivor must know it.
     if (newest !== null && !isInDoubt && !this.#isListingStale) {
       const revision = Math.max(newest.record.revision, changes?.revision ?? 0);
@@ -229,31 +234,31 @@ export class StoreWatch {
 
 function restorePointsOf(
   own: readonly E2dEntry[],
-  logs: Pick<ChainWatch, 'reachOf'>,
+  logs: Pick<ChangeLogTracker, 'reachOf'>,
 ): Pick<RestorePoints, 'points' | 'damaged'> {
   const damaged = new Map<string, number>();
   const points: RestorePoint[] = [];
   for (const entry of latestHistory(own)) {
     const { id, record, proof } = entry;
-    const alone = { revision: record.revision, coveredMs: takenAtMs(entry) };
+    const snapshotOnly = { revision: record.revision, coveredMs: takenAtMs(entry) };
     if (defectOf(entry) !== null) damaged.set(id, 0);
     else if (proof?.withoutChanges !== undefined) damaged.set(id, record.revision);
-    const reach = damaged.has(id) ? undefined : logs.reachOf(id);
+    const extent = damaged.has(id) ? undefined : logs.reachOf(id);
     // Two snapshots are enough, unless the change log continues after an older one.
-    if (damaged.get(id) === 0 || (points.length >= 2 && reach === undefined)) continue;
-    points.push({ snapshotId: id, ...(reach ?? alone) });
+    if (damaged.get(id) === 0 || (points.length >= 2 && extent === undefined)) continue;
+    points.push({ snapshotId: id, ...(extent ?? snapshotOnly) });
   }
   return { points, damaged };
 }
 
 /** New changes count as progress, just like new snapshots. */
-function furthest(newest: SnapshotRecord | null, changes: ChangesEnd | null) {
+function latestProgress(newest: SnapshotRecord | null, changes: ChangesEnd | null) {
   return changes !== null && changes.revision > (newest?.revision ?? 0) ? changes : newest;
 }
 
 /** Returns the ages of the newest snapshot and of the newest verified one. */
 export function agesOf(
-  { own, changes, atMs }: ReadStore,
+  { own, changes, atMs }: LastStoreRead,
   clock: Pick<Clock, 'nowMs' | 'wallTime'>,
 ): StoreAges {
   const ageOf = (entry: E2dEntry | undefined) =>
@@ -276,14 +281,14 @@ function successorWarning(current: CurrentLineage, own: string): string | null {
 }
 
 function wrongStoreWarning(problem: unknown): string | null {
-  const isStrange = problem instanceof E2dError && problem.code === 'E2D_STORE_STRANGE';
-  return isStrange ? problem.message : null;
+  const isWrongStore = problem instanceof E2dError && problem.code === 'E2D_STORE_STRANGE';
+  return isWrongStore ? problem.message : null;
 }
 
-function noNewSnapshotsWarning({ store }: StoreView['catalogue'], missedMs: number): string {
+function noNewSnapshotsWarning({ store }: StoreView['catalogue'], overdueMs: number): string {
   return (
     `this node has seen no new backup in ${store.objects.place} for ` +
-    `${Math.round(missedMs / 60_000)} min, although the cluster has new writes; either backups ` +
+    `${Math.round(overdueMs / 60_000)} min, although the cluster has new writes; either backups ` +
     'are failing, or the nodes do not share that location'
   );
 }

@@ -1,6 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { type Past, storedLineageState, wasRolledBack } from '../../../machines/backup/past.ts';
-import { histories, latestHistory } from '../../../machines/backup/snapshot-order.ts';
+import {
+  type StoredLineageState,
+  storedLineageState,
+  wasRolledBack,
+} from '../../../machines/backup/past.ts';
+import { latestHistory, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { e2dVersion } from '../../config/e2d-version.ts';
@@ -8,12 +12,12 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import type { SnapshotRequest } from '../../runtime/host.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
-import { lastRevisionIn, listLatestChains } from '../chain/chain-folders.ts';
-import type { BegunSnapshot } from '../change-log/log-start.ts';
+import { lastRevisionIn, listLatestChangeLogs } from '../chain/chain-folders.ts';
+import type { StartedSnapshot } from '../change-log/log-start.ts';
 import { saveSnapshot } from '../taking/save-snapshot.ts';
 import type { OnProgress } from '../taking/snapshot-source.ts';
 import type { OpenSnapshots, StoreView } from './open-snapshots.ts';
-import { sourceOf } from './source-of.ts';
+import { snapshotSourceOf } from './source-of.ts';
 
 export interface TakeRequest
   extends Pick<SnapshotRequest, 'trigger' | 'lineage' | 'requiredSize' | 'endpoint' | 'machines'> {
@@ -23,9 +27,9 @@ export interface TakeRequest
   /** The snapshot whose change log is known to differ from etcd's history, if there is one. */
   readonly abandonedId?: string | null;
   readonly signal: AbortSignal;
-  readonly onProblem: (sentence: string) => void;
+  readonly onProblem: (message: string) => void;
   readonly onProgress?: OnProgress;
-  readonly onBegun?: (snapshot: BegunSnapshot) => void;
+  readonly onBegun?: (snapshot: StartedSnapshot) => void;
 }
 
 /**
@@ -38,15 +42,18 @@ export async function takeAndUploadSnapshot(
 ): Promise<SnapshotRecord> {
   const { config, catalogue, encryptionKey } = snapshots;
   const { endpoint, lineage, clock, signal, onProblem, seen } = request;
-  const past = { ...storedLineageState(seen, lineage), ...(await changesIn(snapshots, request)) };
+  const past = {
+    ...storedLineageState(seen, lineage),
+    ...(await lastStoredChanges(snapshots, request)),
+  };
   const cluster = await readClusterRecord(endpoint, { signal });
-  if (cluster?.lineage !== lineage) throw wrongLineage(lineage, cluster?.lineage ?? null);
+  if (cluster?.lineage !== lineage) throw wrongLineageError(lineage, cluster?.lineage ?? null);
   // Read this before the data, so that a change of users that the snapshot misses is detected
   // later.
   const usersMark =
     config.backupDelayMs === null ? null : await endpoint.usersMark({ signal }).catch(() => null);
   const record = await saveSnapshot({
-    source: sourceOf(endpoint),
+    source: snapshotSourceOf(endpoint),
     store: catalogue.store,
     describe: {
       lineage,
@@ -71,14 +78,14 @@ export async function takeAndUploadSnapshot(
         takenAtMs,
         usersMark: usersMark ?? undefined,
       }),
-    onHashMissed: (problem) => onProblem(`${hashMissed} ${textOf(problem)}`),
+    onHashFailed: (error) => onProblem(`${hashFailedMessage} ${textOf(error)}`),
     signal,
     onLeftBehind: (key) => onProblem(`Cannot remove ${key} after a failed upload.`),
     wallTime: () => clock.wallTime(),
-    drawSuffix: () => randomBytes(3).toString('hex'),
+    randomSuffix: () => randomBytes(3).toString('hex'),
     ...(request.onProgress === undefined ? {} : { onProgress: request.onProgress }),
   });
-  if (wasRolledBack(past, record)) onProblem(rolledBack(past, record));
+  if (wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
   return record;
 }
 
@@ -86,7 +93,7 @@ export async function takeAndUploadSnapshot(
  * Finds the last stored revision. Call it before asking etcd, so that a lower revision in etcd
  * means a rollback.
  */
-export async function changesIn(
+export async function lastStoredChanges(
   { config, catalogue }: StoreView & Pick<OpenSnapshots, 'config'>,
   {
     seen,
@@ -95,21 +102,24 @@ export async function changesIn(
     abandonedId,
     signal,
   }: Pick<TakeRequest, 'seen' | 'lineage' | 'trigger' | 'abandonedId' | 'signal'>,
-): Promise<Pick<Past, 'changes'>> {
+): Promise<Pick<StoredLineageState, 'changes'>> {
   // An operator's command does not know whether the nodes run continuous backup.
   if (config.backupDelayMs === null && trigger !== 'request') return {};
-  const latest = latestHistory(histories(seen.entries).get(lineage) ?? []);
+  const latest = latestHistory(snapshotsByLineage(seen.entries).get(lineage) ?? []);
   const records = latest.map(({ record }) => record);
-  const chains = await listLatestChains(catalogue.store.objects, records, { signal });
-  const upTo = lastRevisionIn([...chains.values()].flat());
+  const changeLogs = await listLatestChangeLogs(catalogue.store.objects, records, { signal });
+  const upTo = lastRevisionIn([...changeLogs.values()].flat());
   const differ = latest.some(({ id }) => id === abandonedId);
   return upTo === 0 ? {} : { changes: { upTo, differ } };
 }
 
-const hashMissed =
+const hashFailedMessage =
   'Cannot hash the keys, so the restore test of this snapshot will not compare them:';
 
-function rolledBack({ newest, changes }: Past, { id, revision }: SnapshotRecord): string {
+function rollbackMessage(
+  { newest, changes }: StoredLineageState,
+  { id, revision }: SnapshotRecord,
+): string {
   const before = newest?.record;
   const more = changes === undefined ? '' : ` and changes up to revision ${changes.upTo}`;
   return (
@@ -119,10 +129,10 @@ function rolledBack({ newest, changes }: Past, { id, revision }: SnapshotRecord)
   );
 }
 
-function wrongLineage(known: string, found: string | null): E2dError {
+function wrongLineageError(expected: string, actual: string | null): E2dError {
   return new E2dError(
-    `Cannot take a snapshot: the cluster reports lineage ${found ?? 'none'}, but this node ` +
-      `expects ${known}.`,
+    `Cannot take a snapshot: the cluster reports lineage ${actual ?? 'none'}, but this node ` +
+      `expects ${expected}.`,
     { code: 'E2D_WRONG_LINEAGE', remedy: 'Nothing was written to the backup store (S6).' },
   );
 }

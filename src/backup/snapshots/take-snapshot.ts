@@ -3,7 +3,7 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { firstWithQuorum } from '../../etcd/client/quorum-of.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
-import { storeOf } from './store-of.ts';
+import { requireBackupStore } from './store-of.ts';
 
 /**
  * Takes a snapshot from the first endpoint that has quorum. Throws `E2D_DATA_AT_STAKE` if the
@@ -14,9 +14,9 @@ export async function takeSnapshot(
   { endpoints: urls, clusterId, endsAt, ...request }: NodeEffects['takeSnapshot']['input'],
   signal: AbortSignal,
 ): Promise<TakenSnapshot> {
-  const manager = storeOf(host);
-  const among = urls.map((url) => endpoints.at(url));
-  const endpoint = await firstWithQuorum(clusterId, among, { signal, timeoutMs: 1_000 });
+  const manager = requireBackupStore(host);
+  const candidates = urls.map((url) => endpoints.at(url));
+  const endpoint = await firstWithQuorum(clusterId, candidates, { signal, timeoutMs: 1_000 });
   const taken = await manager.take({ ...request, endpoint }, signal);
   if (endsAt !== undefined && taken.revision > endsAt) throw writesAfterCopyError(endsAt);
   return taken;

@@ -6,21 +6,21 @@ import {
   type CloudFailure,
   CloudObjects,
   type CloudService,
-  type NewObject,
+  type ObjectUpload,
 } from './cloud-objects.ts';
 import type { Page, PageRequest } from './list-pages.ts';
 import type { Bounds, OpenStore } from './object-store.ts';
 import type { Part } from './parts.ts';
 import type { StoreSettings } from './store-settings.ts';
 import type { CloudLocation } from './store-url.ts';
-import type { Answer } from './whole-object.ts';
+import type { ObjectResponse } from './whole-object.ts';
 
 /** The default host suffix, for an account name without a domain. */
-const publicCloud = 'blob.core.windows.net';
+const defaultHostSuffix = 'blob.core.windows.net';
 const credentialsRemedy =
   'Provide credentials with AZURE_STORAGE_KEY, a managed or workload identity, or "az login".';
 /** The metadata key by which a writer recognizes its own object after a lost response. */
-const writerName = 'e2dwriter';
+const writerMetadataKey = 'e2dwriter';
 
 /**
  * Opens an Azure container without contacting the service. The original e2d did not support Azure.
@@ -37,24 +37,27 @@ export async function openAzureStore(
 /** Uses the same environment variables as Azure's own tools. */
 async function openContainer(
   { bucket, place }: CloudLocation,
-  given: string | undefined,
+  configuredAccount: string | undefined,
 ): Promise<ContainerClient> {
   const library = await import('@azure/storage-blob');
   // The caller retries transient errors.
   const options = { retryOptions: { maxTries: 1 } };
   const { AZURE_STORAGE_CONNECTION_STRING: connection, AZURE_STORAGE_KEY: key } = process.env;
-  if (given === undefined && connection) {
+  if (configuredAccount === undefined && connection) {
     try {
       const service = library.BlobServiceClient.fromConnectionString(connection, options);
       return service.getContainerClient(bucket);
     } catch {
       // S20: drop the original error, because its text may contain the key.
-      throw unusable(place, 'AZURE_STORAGE_CONNECTION_STRING is not a valid connection string');
+      throw badConfigError(
+        place,
+        'AZURE_STORAGE_CONNECTION_STRING is not a valid connection string',
+      );
     }
   }
-  const account = given ?? process.env['AZURE_STORAGE_ACCOUNT'];
-  if (!account) throw unusable(place, 'no storage account is configured');
-  const host = account.includes('.') ? account : `${account}.${publicCloud}`;
+  const account = configuredAccount ?? process.env['AZURE_STORAGE_ACCOUNT'];
+  if (!account) throw badConfigError(place, 'no storage account is configured');
+  const host = account.includes('.') ? account : `${account}.${defaultHostSuffix}`;
   const [name = ''] = account.split('.');
   const credential = key
     ? new library.StorageSharedKeyCredential(name, key)
@@ -62,8 +65,8 @@ async function openContainer(
   return new library.ContainerClient(`https://${host}/${bucket}`, credential, options);
 }
 
-function unusable(place: string, why: string): E2dError {
-  return new E2dError(`Cannot open the backup store ${place}: ${why}.`, {
+function badConfigError(place: string, reason: string): E2dError {
+  return new E2dError(`Cannot open the backup store ${place}: ${reason}.`, {
     code: 'E2D_BAD_CONFIG',
     remedy: 'Pass --azure-account, or set AZURE_STORAGE_ACCOUNT.',
   });
@@ -97,20 +100,20 @@ class AzureContainer implements CloudService {
 
   async read(
     key: string,
-    rest: { offset: number; version: string } | null,
+    resumeFrom: { offset: number; version: string } | null,
     { signal }: Bounds,
-  ): Promise<Answer> {
-    const conditions = rest === null ? {} : { conditions: { ifMatch: rest.version } };
+  ): Promise<ObjectResponse> {
+    const conditions = resumeFrom === null ? {} : { conditions: { ifMatch: resumeFrom.version } };
     const bounds = { abortSignal: signal, maxRetryRequests: 0 };
     const blob = this.#container.getBlobClient(key);
-    const found = await blob.download(rest?.offset, undefined, { ...bounds, ...conditions });
+    const found = await blob.download(resumeFrom?.offset, undefined, { ...bounds, ...conditions });
     const { readableStreamBody: body, etag = null, contentLength: sizeBytes = null } = found;
     if (!(body instanceof Readable)) throw new Error('the response has no body');
     return { body, version: etag, sizeBytes };
   }
 
-  async begin(key: string): Promise<NewObject> {
-    return new NewBlob(this.#container.getBlockBlobClient(key), this.#restError);
+  async begin(key: string): Promise<ObjectUpload> {
+    return new BlobUpload(this.#container.getBlockBlobClient(key), this.#restError);
   }
 
   async replace(key: string, bytes: Buffer, { signal }: Bounds): Promise<void> {
@@ -131,15 +134,15 @@ class AzureContainer implements CloudService {
     // The library throws this on an unexpected response, such as the page of a captive portal.
     if (error instanceof TypeError) return { status: 200, code: 'StrangeAnswer' };
     const code = error instanceof Error ? error.name : '';
-    const isOfCredentials = /Authentication|Credential/.test(code);
-    return { status: null, code, ...(isOfCredentials ? { remedy: credentialsRemedy } : {}) };
+    const isCredentialsError = /Authentication|Credential/.test(code);
+    return { status: null, code, ...(isCredentialsError ? { remedy: credentialsRemedy } : {}) };
   }
 }
 
 const md5Of = (bytes: Buffer) => createHash('md5').update(bytes).digest();
 
 /** Azure deletes the blocks of an unfinished upload after a week. */
-class NewBlob implements NewObject {
+class BlobUpload implements ObjectUpload {
   readonly #blob: BlockBlobClient;
   readonly #restError: typeof RestError;
   readonly #writer = randomUUID();
@@ -178,18 +181,18 @@ class NewBlob implements NewObject {
 
   async #write({ number, bytes, isLast }: Part, abortSignal: AbortSignal): Promise<void> {
     const md5 = md5Of(bytes);
-    const metadata = { [writerName]: this.#writer };
-    const asNew = { abortSignal, metadata, conditions: { ifNoneMatch: '*' } };
+    const metadata = { [writerMetadataKey]: this.#writer };
+    const createOptions = { abortSignal, metadata, conditions: { ifNoneMatch: '*' } };
     if (isLast && number === 1 && !this.#needsBlocks) {
       const blobHTTPHeaders = { blobContentMD5: md5 };
-      await this.#blob.upload(bytes, bytes.length, { ...asNew, blobHTTPHeaders });
+      await this.#blob.upload(bytes, bytes.length, { ...createOptions, blobHTTPHeaders });
       return;
     }
     const block = this.#blockId(number);
-    const sent = { abortSignal, transactionalContentMD5: md5 };
-    await this.#blob.stageBlock(block, bytes, bytes.length, sent);
+    const stageOptions = { abortSignal, transactionalContentMD5: md5 };
+    await this.#blob.stageBlock(block, bytes, bytes.length, stageOptions);
     this.#blocks[number - 1] = block;
-    if (isLast) await this.#blob.commitBlockList(this.#blocks, asNew);
+    if (isLast) await this.#blob.commitBlockList(this.#blocks, createOptions);
   }
 
   /**
@@ -205,7 +208,7 @@ class NewBlob implements NewObject {
   /** Returns null if there is no blob, and '' for a blob that e2d did not write. */
   async #findWriter(abortSignal: AbortSignal): Promise<string | null> {
     try {
-      return (await this.#blob.getProperties({ abortSignal })).metadata?.[writerName] ?? '';
+      return (await this.#blob.getProperties({ abortSignal })).metadata?.[writerMetadataKey] ?? '';
     } catch (error) {
       if (error instanceof this.#restError && error.statusCode === 404) return null;
       throw error;

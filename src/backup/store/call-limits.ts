@@ -1,19 +1,19 @@
 /**
  * The timeout for one call. On a slow disk, a sync may first have to flush other processes' writes.
  */
-export const answerWithinMs = 60_000;
+export const fileCallTimeoutMs = 60_000;
 
 /** One call for writing, and one for syncing and reading back. */
-const callsAtOnce = 2;
+const maxConcurrentCalls = 2;
 
 /** Rejects a call that timed out, and all other calls until that one returns. */
 export class NoAnswer extends Error {
   constructor() {
-    super(`its disk or share has not responded for ${answerWithinMs / 1_000} s`);
+    super(`its disk or share has not responded for ${fileCallTimeoutMs / 1_000} s`);
   }
 }
 
-interface Waiting {
+interface QueuedCall {
   readonly begin: () => void;
   readonly refuse: (reason: NoAnswer) => void;
   /** True for a call that must still be made once the file system responds again. */
@@ -27,7 +27,7 @@ interface Waiting {
  * overdue.
  */
 export class FileCallLimiter {
-  #waiting: readonly Waiting[] = [];
+  #queue: readonly QueuedCall[] = [];
   #running = 0;
   #overdue = 0;
 
@@ -37,8 +37,8 @@ export class FileCallLimiter {
    */
   make<T>(call: () => Promise<T>, onLate?: (result: T) => void): Promise<T> {
     return new Promise((resolve, refuse) => {
-      const begin = () => this.#begin(call, { resolve, refuse, onLate });
-      this.#enter({ begin, refuse, isOwed: false });
+      const begin = () => this.#start(call, { resolve, refuse, onLate });
+      this.#enqueue({ begin, refuse, isOwed: false });
     });
   }
 
@@ -46,55 +46,55 @@ export class FileCallLimiter {
    * Like `make`, for a call that releases a resource. Even after `NoAnswer`, it is still made
    * later.
    */
-  owe(call: () => Promise<void>): Promise<void> {
+  runEventually(call: () => Promise<void>): Promise<void> {
     return new Promise((resolve, refuse) => {
-      const begin = () => this.#begin(call, { resolve, refuse });
-      this.#enter({ begin, refuse, isOwed: true });
+      const begin = () => this.#start(call, { resolve, refuse });
+      this.#enqueue({ begin, refuse, isOwed: true });
     });
   }
 
-  #enter(one: Waiting): void {
-    this.#waiting = [...this.#waiting, one];
-    if (this.#overdue > 0) this.#refuseWaiting();
-    else this.#beginNext();
+  #enqueue(queued: QueuedCall): void {
+    this.#queue = [...this.#queue, queued];
+    if (this.#overdue > 0) this.#rejectQueued();
+    else this.#startNext();
   }
 
-  #begin<T>(call: () => Promise<T>, { resolve, refuse, onLate }: Outcome<T>): void {
+  #start<T>(call: () => Promise<T>, { resolve, refuse, onLate }: CallHandlers<T>): void {
     this.#running += 1;
     let isOverdue = false;
     const timer = setTimeout(() => {
       isOverdue = true;
       this.#overdue += 1;
       refuse(new NoAnswer());
-      this.#refuseWaiting();
-    }, answerWithinMs);
-    const end = () => {
+      this.#rejectQueued();
+    }, fileCallTimeoutMs);
+    const release = () => {
       clearTimeout(timer);
       this.#running -= 1;
       if (isOverdue) this.#overdue -= 1;
-      this.#beginNext();
+      this.#startNext();
     };
     call()
-      .finally(end)
+      .finally(release)
       .then((result) => (isOverdue ? onLate?.(result) : resolve(result)), refuse);
   }
 
-  #beginNext(): void {
-    while (this.#overdue === 0 && this.#running < callsAtOnce) {
-      const [next, ...others] = this.#waiting;
+  #startNext(): void {
+    while (this.#overdue === 0 && this.#running < maxConcurrentCalls) {
+      const [next, ...others] = this.#queue;
       if (next === undefined) return;
-      this.#waiting = others;
+      this.#queue = others;
       next.begin();
     }
   }
 
-  #refuseWaiting(): void {
-    for (const { refuse } of this.#waiting) refuse(new NoAnswer());
-    this.#waiting = this.#waiting.filter(({ isOwed }) => isOwed);
+  #rejectQueued(): void {
+    for (const { refuse } of this.#queue) refuse(new NoAnswer());
+    this.#queue = this.#queue.filter(({ isOwed }) => isOwed);
   }
 }
 
-interface Outcome<T> {
+interface CallHandlers<T> {
   readonly resolve: (result: T) => void;
   readonly refuse: (reason: unknown) => void;
   readonly onLate?: ((result: T) => void) | undefined;

@@ -5,7 +5,7 @@ import type { Bounds, ObjectStore } from './object-store.ts';
 import { untilAborted } from './retry.ts';
 import { type StoreCheck, storeChecks, type TestArea } from './store-checks.ts';
 
-const cleanUpMs = 30_000;
+const cleanupTimeoutMs = 30_000;
 
 export interface CheckResult extends Pick<StoreCheck, 'id' | 'title'> {
   readonly result: 'passed' | 'warning' | 'failed' | 'skipped';
@@ -70,10 +70,10 @@ async function runCheck(check: StoreCheck, area: TestArea): Promise<CheckResult>
 
 /** Returns the keys that could not be deleted. */
 async function removeAll(objects: ObjectStore, keys: ReadonlySet<string>): Promise<string[]> {
-  const signal = deadline(cleanUpMs);
-  const left: string[] = [];
+  const signal = deadline(cleanupTimeoutMs);
+  const remaining: string[] = [];
   for (const key of keys) {
-    await untilAborted(objects.remove(key, { signal }), signal).catch(() => left.push(key));
+    await untilAborted(objects.remove(key, { signal }), signal).catch(() => remaining.push(key));
   }
-  return left;
+  return remaining;
 }

@@ -10,9 +10,9 @@ import type {
   ObjectStore,
   StoredObject,
 } from './object-store.ts';
-import { abortable, cutIntoParts, type Part } from './parts.ts';
-import { retrying, untilAborted } from './retry.ts';
-import { Source } from './source.ts';
+import { abortable, type Part, splitIntoParts } from './parts.ts';
+import { untilAborted, withRetries } from './retry.ts';
+import { TrackedBody } from './source.ts';
 import {
   isAlreadyExistsError,
   refuseReplacing,
@@ -20,28 +20,28 @@ import {
   storeError,
 } from './store-error.ts';
 import type { CloudLocation } from './store-url.ts';
-import { type Answer, resumableDownload } from './whole-object.ts';
+import { type ObjectResponse, resumableDownload } from './whole-object.ts';
 
 /** The timeout for the response to one request. Streaming an object's body may take longer. */
-const answerWithinMs = 60_000;
+const responseTimeoutMs = 60_000;
 /** The timeout for cleaning up an upload after a failure or an abort. */
 const uploadCleanupTimeoutMs = 10_000;
 
 /** The error for a request that timed out. */
-class NoAnswer extends Error {
+class ResponseTimeoutError extends Error {
   override readonly name = 'NoAnswer';
   readonly code = 'NoAnswer';
 }
 
 /** An upload in progress. The object becomes visible once its last part is sent. */
-export interface NewObject {
+export interface ObjectUpload {
   /**
    * Sends a part, which the service verifies by checksum. It can be called again if the outcome is
    * unknown. Rejects if the object already exists.
    */
   send(part: Part, bounds: Bounds): Promise<void>;
   /** Discards a failed upload. A complete, intact object stays: others may already rely on it. */
-  takeBack?(bounds: Bounds): Promise<void>;
+  abortUpload?(bounds: Bounds): Promise<void>;
 }
 
 /**
@@ -62,8 +62,12 @@ export interface CloudService {
   /** Returns null if the response is not a listing. */
   page(request: PageRequest): Promise<Page | null>;
   /** Reads an object. With `rest`, reads from that offset, if the object still has that version. */
-  read(key: string, rest: { offset: number; version: string } | null, to: Bounds): Promise<Answer>;
-  begin(key: string, bounds: Bounds): Promise<NewObject>;
+  read(
+    key: string,
+    resumeFrom: { offset: number; version: string } | null,
+    to: Bounds,
+  ): Promise<ObjectResponse>;
+  begin(key: string, bounds: Bounds): Promise<ObjectUpload>;
   replace(key: string, bytes: Buffer, bounds: Bounds): Promise<void>;
   /** Removing a missing object is not an error. */
   remove(key: string, bounds: Bounds): Promise<void>;
@@ -87,8 +91,8 @@ export class CloudObjects implements ObjectStore {
     const { place } = this;
     const doing = `list "${prefix}"`;
     const page = async (request: PageRequest) => {
-      const ask = (attempt: Bounds) => this.#service.page({ ...request, ...attempt });
-      const found = await this.#call(doing, ask, request.signal);
+      const fetchPage = (attempt: Bounds) => this.#service.page({ ...request, ...attempt });
+      const found = await this.#call(doing, fetchPage, request.signal);
       // S1: a response from a captive portal or another service must not count as an empty listing.
       if (found !== null) return found;
       throw storeError('failed', { place, doing, detail: 'the response is not a listing' });
@@ -98,8 +102,12 @@ export class CloudObjects implements ObjectStore {
 
   async read(key: string, { signal }: Bounds): Promise<Readable> {
     const doing = `read "${key}"`;
-    const read = (rest: Parameters<CloudService['read']>[1]) =>
-      this.#call(doing, (bounds) => this.#service.read(this.#root + key, rest, bounds), signal);
+    const read = (resumeFrom: Parameters<CloudService['read']>[1]) =>
+      this.#call(
+        doing,
+        (bounds) => this.#service.read(this.#root + key, resumeFrom, bounds),
+        signal,
+      );
     const resume = async (offset: number, version: string) =>
       (await read({ offset, version })).body;
     return resumableDownload(await read(null), { place: this.place, doing, signal, resume });
@@ -107,11 +115,11 @@ export class CloudObjects implements ObjectStore {
 
   async create(key: string, body: AsyncIterable<Uint8Array>, bounds: CreateBounds): Promise<true> {
     const { signal } = bounds;
-    const source = new Source(body);
+    const source = new TrackedBody(body);
     try {
       signal.throwIfAborted();
       const begin = (attempt: Bounds) => this.#service.begin(this.#root + key, attempt);
-      await this.#send(source, await this.#patiently(begin, signal), bounds);
+      await this.#send(source, await this.#withRetries(begin, signal), bounds);
       return true;
     } catch (error) {
       signal.throwIfAborted();
@@ -148,39 +156,39 @@ export class CloudObjects implements ObjectStore {
 
   /** Fills the next part while one is being sent. No other data is held in memory. */
   async #send(
-    source: Source,
-    object: NewObject,
+    source: TrackedBody,
+    object: ObjectUpload,
     { signal, expectedBytes }: CreateBounds,
   ): Promise<void> {
     const failed = new AbortController();
     const body = abortable(source, anySignal([signal, failed.signal]));
-    const parts = cutIntoParts(body, expectedBytes);
+    const parts = splitIntoParts(body, expectedBytes);
     let sending: Promise<void> = Promise.resolve();
     try {
       for await (const part of parts) {
         await sending;
-        sending = this.#patiently((bounds) => object.send(part, bounds), signal);
+        sending = this.#withRetries((bounds) => object.send(part, bounds), signal);
         // Stop waiting for the body as soon as a part fails.
         sending.catch((error: unknown) => failed.abort(error));
       }
       await sending;
     } catch (error) {
       await sending.catch(() => undefined);
-      const within = deadline(uploadCleanupTimeoutMs);
-      const takingBack = object.takeBack?.({ signal: within }) ?? Promise.resolve();
-      await untilAborted(takingBack, within).catch(() => undefined);
+      const cleanupSignal = deadline(uploadCleanupTimeoutMs);
+      const aborting = object.abortUpload?.({ signal: cleanupSignal }) ?? Promise.resolve();
+      await untilAborted(aborting, cleanupSignal).catch(() => undefined);
       throw error;
     }
   }
 
   /** Sends a request and retries transient failures. Rejects with the library's error. */
-  #patiently<T>(request: (bounds: Bounds) => Promise<T>, signal: AbortSignal): Promise<T> {
+  #withRetries<T>(request: (bounds: Bounds) => Promise<T>, signal: AbortSignal): Promise<T> {
     const attempt = async () => {
-      const late = new AbortController();
-      const timer = setTimeout(() => late.abort(new NoAnswer()), answerWithinMs);
-      const either = anySignal([signal, late.signal]);
+      const timeout = new AbortController();
+      const timer = setTimeout(() => timeout.abort(new ResponseTimeoutError()), responseTimeoutMs);
+      const attemptSignal = anySignal([signal, timeout.signal]);
       try {
-        return await untilAborted(request({ signal: either }), either);
+        return await untilAborted(request({ signal: attemptSignal }), attemptSignal);
       } finally {
         clearTimeout(timer);
       }
@@ -190,7 +198,7 @@ export class CloudObjects implements ObjectStore {
       if (error instanceof E2dError || remedy !== undefined) return false;
       return status === null || status === 408 || status === 429 || status >= 500;
     };
-    return retrying(attempt, { signal, mayPass });
+    return withRetries(attempt, { signal, mayPass });
   }
 
   async #call<T>(
@@ -199,7 +207,7 @@ export class CloudObjects implements ObjectStore {
     signal: AbortSignal,
   ): Promise<T> {
     try {
-      return await this.#patiently(request, signal);
+      return await this.#withRetries(request, signal);
     } catch (error) {
       signal.throwIfAborted();
       throw this.#errorOf(error, doing);
@@ -210,23 +218,28 @@ export class CloudObjects implements ObjectStore {
     if (error instanceof E2dError) return error;
     const failure = this.#service.failureOf(error);
     const { status, code, remedy } = failure;
-    const named = /^[\w.-]{1,64}$/.test(code) ? code : 'no reason given';
-    const detail = status === null ? named : `${status} ${named}`;
-    const told = remedy === undefined ? {} : { remedy };
-    return storeError(problemOf(failure), { place: this.place, doing, detail, ...told });
+    const safeCode = /^[\w.-]{1,64}$/.test(code) ? code : 'no reason given';
+    const detail = status === null ? safeCode : `${status} ${safeCode}`;
+    const remedyField = remedy === undefined ? {} : { remedy };
+    return storeError(classifyFailure(failure), {
+      place: this.place,
+      doing,
+      detail,
+      ...remedyField,
+    });
   }
 }
 
 /** The error codes for an object that is protected by a retention policy or a hold. */
-const locks = new Set([
+const lockErrorCodes = new Set([
   'BlobImmutableDueToLegalHold',
   'BlobImmutableDueToPolicy',
   'retentionPolicyNotMet',
   'objectUnderActiveHold',
 ]);
 
-function problemOf({ status, code, remedy }: CloudFailure): StoreProblem {
-  if (locks.has(code)) return 'locked';
+function classifyFailure({ status, code, remedy }: CloudFailure): StoreProblem {
+  if (lockErrorCodes.has(code)) return 'locked';
   if (remedy !== undefined || status === 401 || status === 403) return 'denied';
   if (status === 404) return 'missing';
   if (status === 412 || (status === 409 && code === 'BlobAlreadyExists')) return 'exists';

@@ -4,7 +4,7 @@ import { NoAnswer } from './call-limits.ts';
 import { open } from './limited-files.ts';
 import { type StoreProblem, storeError } from './store-error.ts';
 
-const problems: Readonly<Record<string, StoreProblem>> = {
+const problemsByCode: Readonly<Record<string, StoreProblem>> = {
   ENOSPC: 'full',
   EDQUOT: 'full',
   EACCES: 'denied',
@@ -34,8 +34,8 @@ export function fileStoreError(error: unknown, place: string, doing: string): E2
     return storeError('unreachable', { place, doing, cause: error, remedy });
   }
   const remedy = remedyOf(error, place);
-  const fault = { place, doing, cause: error, ...(remedy === null ? {} : { remedy }) };
-  return storeError(problems[codeOf(error)] ?? 'failed', fault);
+  const details = { place, doing, cause: error, ...(remedy === null ? {} : { remedy }) };
+  return storeError(problemsByCode[codeOf(error)] ?? 'failed', details);
 }
 
 /** Returns a more specific remedy than the default, or null. */
@@ -66,14 +66,14 @@ export function mayPass(error: unknown): boolean {
 }
 
 /** Syncs a directory, so that its entries are as durable as the files themselves. */
-export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
+export async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, 'r');
   try {
-    await folder.sync();
+    await directory.sync();
   } catch (error) {
     // Some network file systems do not support this, and do not need it.
     if (!/^(EINVAL|ENOTSUP|EOPNOTSUPP|ENOSYS)$/.test(codeOf(error))) throw error;
   } finally {
-    await folder.close();
+    await directory.close();
   }
 }

@@ -1,19 +1,19 @@
 import { storeError } from './store-error.ts';
 
 /** This root-owned directory at the top of a disk cannot be listed, and never holds an object. */
-const FOREIGN = 'lost+found';
+const LOST_AND_FOUND = 'lost+found';
 /**
  * The prefix for the names of files that are being written. A name that begins with a dot is never
  * an object.
  */
-export const TEMPORARY = '.e2d-tmp-';
+export const TEMPORARY_PREFIX = '.e2d-tmp-';
 
 /**
  * Checks whether a file or directory name is valid in a key. Names that start with a dot are not:
  * '.', '..', e2d's temporary files, and names that file systems create (`.snapshot`, `.nfs...`).
  */
 export function isKeyPart(name: string): boolean {
-  return name !== '' && !name.startsWith('.') && name !== FOREIGN && !/[/\0]/.test(name);
+  return name !== '' && !name.startsWith('.') && name !== LOST_AND_FOUND && !/[/\0]/.test(name);
 }
 
 /**

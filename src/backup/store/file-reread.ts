@@ -4,13 +4,13 @@ import type { OpenFile } from './limited-files.ts';
 const bufferBytes = 1024 * 1024;
 
 /** The size and `Checksum` of a file, to compare it with what was written. */
-export interface Reread {
+export interface ReadBackResult {
   readonly sizeBytes: number;
   readonly checksum: string;
 }
 
 /** Reads a file back, optionally in steps while it is still being written. */
-export class FileReread {
+export class FileReadBack {
   readonly #file: Pick<OpenFile, 'read'>;
   readonly #buffer = Buffer.allocUnsafe(bufferBytes);
   readonly #checksum = new Checksum();
@@ -39,7 +39,7 @@ export class FileReread {
    * Reads the rest, and returns the size and checksum of the whole file, including any unexpected
    * bytes.
    */
-  async toTheEnd(onRead?: (bytes: number) => void): Promise<Reread> {
+  async readToEnd(onRead?: (bytes: number) => void): Promise<ReadBackResult> {
     await this.upTo(Number.POSITIVE_INFINITY, onRead);
     return { sizeBytes: this.#bytes, checksum: this.#checksum.finish() };
   }

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path';
-import { codeOf, fileStoreError, syncFolder } from './file-fault.ts';
+import { codeOf, fileStoreError, syncDirectory } from './file-fault.ts';
 import { mkdir, stat } from './limited-files.ts';
 import { storeError } from './store-error.ts';
 
@@ -29,17 +29,19 @@ export interface FileRoot {
  * missing, because the file shows that the disk is mounted.
  */
 export async function findFileRoot(path: string): Promise<FileRoot> {
-  const found = await kindOf(path);
-  const beside = `${path}.e2d`;
+  const found = await statPath(path);
+  const siblingPath = `${path}.e2d`;
   if (found?.isDirectory) return { folder: path, besideFile: false, identity: found.identity };
-  const besides = await kindOf(beside);
-  if (besides?.isDirectory) return { folder: beside, besideFile: true, identity: besides.identity };
-  if (found === null) throw missing(path);
-  if (found.isFile && besides === null) return { folder: beside, besideFile: true, identity: null };
+  const siblingInfo = await statPath(siblingPath);
+  if (siblingInfo?.isDirectory)
+    return { folder: siblingPath, besideFile: true, identity: siblingInfo.identity };
+  if (found === null) throw missingDirectoryError(path);
+  if (found.isFile && siblingInfo === null)
+    return { folder: siblingPath, besideFile: true, identity: null };
   throw storeError('failed', {
-    place: placeOf(path),
+    place: fileUrlOf(path),
     doing: 'open its directory',
-    detail: `${found.isFile ? beside : path} is not a directory`,
+    detail: `${found.isFile ? siblingPath : path} is not a directory`,
     remedy: 'Set --snapshot-backup-url to a directory.',
   });
 }
@@ -49,37 +51,37 @@ export async function makeFileRoot(path: string): Promise<void> {
   const folder = resolve(path);
   try {
     await mkdir(folder, { mode: 0o700 });
-    await syncFolder(dirname(folder));
+    await syncDirectory(dirname(folder));
   } catch (error) {
     if (codeOf(error) !== 'EEXIST')
-      throw fileStoreError(error, placeOf(folder), 'create its directory');
+      throw fileStoreError(error, fileUrlOf(folder), 'create its directory');
   }
 }
 
-export function placeOf(path: string): string {
+export function fileUrlOf(path: string): string {
   return `file://${path}`;
 }
 
-interface Kind {
+interface PathInfo {
   readonly isDirectory: boolean;
   readonly isFile: boolean;
   readonly identity: string;
 }
 
-async function kindOf(path: string): Promise<Kind | null> {
+async function statPath(path: string): Promise<PathInfo | null> {
   try {
     const found = await stat(path, { bigint: true });
     const identity = `${found.dev}:${found.ino}`;
     return { isDirectory: found.isDirectory(), isFile: found.isFile(), identity };
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return null;
-    throw fileStoreError(error, placeOf(path), 'open its directory');
+    throw fileStoreError(error, fileUrlOf(path), 'open its directory');
   }
 }
 
-function missing(path: string) {
+function missingDirectoryError(path: string) {
   return storeError('missing', {
-    place: placeOf(path),
+    place: fileUrlOf(path),
     doing: 'open its directory',
     detail: 'e2d does not create it automatically',
     remedy:

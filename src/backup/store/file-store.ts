@@ -1,29 +1,37 @@
 import { dirname, join, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
-import { fileStoreError, mayPass, syncFolder } from './file-fault.ts';
+import { fileStoreError, mayPass, syncDirectory } from './file-fault.ts';
 import { isKeyPart, keyParts } from './file-key.ts';
 import { readRegularFile } from './file-reading.ts';
-import { type FileRoot, findFileRoot, placeOf } from './file-root.ts';
+import { type FileRoot, fileUrlOf, findFileRoot } from './file-root.ts';
 import {
   type FoundFile,
   filesUnder,
   type InaccessibleDirectory,
+  ignoreMissing,
   isTemporary,
-  removeEmptyFolders,
+  removeEmptyDirectories,
   removeStaleTemporaryFiles,
-  unlessGone,
 } from './file-walk.ts';
 import {
-  type Guard,
+  type ErrorWrapper,
   type Link,
-  makeFolder,
+  makeDirectory,
   openTemporary,
   publish,
-  replaceBy,
-  type Temporary,
+  replaceAtomically,
+  type TemporaryFile,
   writeBody,
 } from './file-writing.ts';
-import { limited, link, lstat, realpath, stat, unlink, unlinkEventually } from './limited-files.ts';
+import {
+  link,
+  lstat,
+  realpath,
+  stat,
+  unlink,
+  unlinkEventually,
+  withCallLimit,
+} from './limited-files.ts';
 import type {
   Bounds,
   ListBounds,
@@ -32,7 +40,7 @@ import type {
   SingleObject,
   StoredObject,
 } from './object-store.ts';
-import { retrying, untilAborted } from './retry.ts';
+import { untilAborted, withRetries } from './retry.ts';
 import { refuseReplacing, storeError } from './store-error.ts';
 
 export interface FileStoreOptions {
@@ -49,7 +57,7 @@ export function openFileStore(path: string, options: FileStoreOptions = {}): Ope
   const absolute = resolve(path);
   const objects = new FileStore(
     absolute,
-    options.link === undefined ? link : limited(options.link),
+    options.link === undefined ? link : withCallLimit(options.link),
   );
   return { objects, single: (bounds) => singleFile(absolute, bounds) };
 }
@@ -61,38 +69,38 @@ class FileStore implements ObjectStore {
   /** The temporary files in the last listing, of both live and dead writers. */
   #temporary: readonly FoundFile[] = [];
   /** The directory's identity at the last listing. */
-  #listed: string | null = null;
+  #listedIdentity: string | null = null;
 
   constructor(path: string, link: Link) {
     this.#path = path;
     this.#link = link;
-    this.place = placeOf(path);
+    this.place = fileUrlOf(path);
   }
 
   async list(
     prefix: string,
     { signal, except, after = '' }: ListBounds,
   ): Promise<readonly StoredObject[]> {
-    const listing = this.#attempt(`list ${JSON.stringify(prefix)}`, signal, async () => {
+    const listing = this.#withRetries(`list ${JSON.stringify(prefix)}`, signal, async () => {
       const root = await findFileRoot(this.#path);
-      this.#listed = root.identity;
+      this.#listedIdentity = root.identity;
       if (root.identity === null) return [];
       const objects: StoredObject[] = [];
       const temporary: FoundFile[] = [];
-      const isLeftOut = (key: string) => except !== undefined && key.startsWith(except);
+      const isExcluded = (key: string) => except !== undefined && key.startsWith(except);
       const enter = (key: string) =>
-        (`${key}/`.startsWith(prefix) || prefix.startsWith(`${key}/`)) && !isLeftOut(`${key}/`);
+        (`${key}/`.startsWith(prefix) || prefix.startsWith(`${key}/`)) && !isExcluded(`${key}/`);
       const closed = (found: InaccessibleDirectory) => objects.push({ ...found, sizeBytes: 0 });
       for await (const file of filesUnder(root.folder, { enter, closed, after })) {
         signal.throwIfAborted();
         const { key, name, sizeBytes } = file;
         if (isTemporary(file)) temporary.push(file);
-        else if (isKeyPart(name) && key.startsWith(prefix) && !isLeftOut(key)) {
+        else if (isKeyPart(name) && key.startsWith(prefix) && !isExcluded(key)) {
           objects.push({ key, sizeBytes });
         }
       }
       this.#temporary = temporary;
-      await this.#checkUnmoved(root);
+      await this.#checkSameMount(root);
       return objects.sort((a, b) => (a.key < b.key ? -1 : 1));
     });
     return untilAborted(listing, signal);
@@ -100,8 +108,8 @@ class FileStore implements ObjectStore {
 
   async read(key: string, { signal }: Bounds): Promise<Readable> {
     const doing = `read ${JSON.stringify(key)}`;
-    const opening = this.#attempt(doing, signal, async () => {
-      const { path } = await this.#find(key);
+    const opening = this.#withRetries(doing, signal, async () => {
+      const { path } = await this.#resolveKey(key);
       return await readRegularFile(path, { signal, place: this.place, doing });
     });
     return untilAborted(opening, signal);
@@ -109,14 +117,16 @@ class FileStore implements ObjectStore {
 
   async create(key: string, body: AsyncIterable<Uint8Array>, { signal }: Bounds): Promise<true> {
     const doing = `write ${JSON.stringify(key)}`;
-    const guard: Guard = (work) =>
+    const guard: ErrorWrapper = (work) =>
       work.catch((error: unknown) => {
         throw fileStoreError(error, this.place, doing);
       });
-    const { root, path, temporary } = await this.#attempt(doing, signal, () => this.#begin(key));
+    const { root, path, temporary } = await this.#withRetries(doing, signal, () =>
+      this.#prepareCreate(key),
+    );
     const { file } = temporary;
     try {
-      await this.#sweep(root, temporary);
+      await this.#removeStaleTemporaries(root, temporary);
       await writeBody(file, body, { signal, guard });
       await guard(file.close());
       signal.throwIfAborted();
@@ -130,10 +140,12 @@ class FileStore implements ObjectStore {
 
   async replace(key: string, text: string, { signal }: Bounds): Promise<void> {
     refuseReplacing(key, this.place);
-    await this.#attempt(`write ${JSON.stringify(key)}`, signal, async () => {
-      const { root, path, temporary } = await this.#openBeside(await this.#findToWrite(key));
+    await this.#withRetries(`write ${JSON.stringify(key)}`, signal, async () => {
+      const { root, path, temporary } = await this.#openTemporaryFor(
+        await this.#resolveKeyForWrite(key),
+      );
       try {
-        await replaceBy(temporary, text, path);
+        await replaceAtomically(temporary, text, path);
       } catch (error) {
         await discard(temporary, root);
         throw error;
@@ -142,11 +154,11 @@ class FileStore implements ObjectStore {
   }
 
   async remove(key: string, { signal }: Bounds): Promise<void> {
-    await this.#attempt(`remove ${JSON.stringify(key)}`, signal, async () => {
-      const { path, root } = await this.#find(key);
-      if ((await unlessGone(unlink(path), true)) === null) return;
-      await syncFolder(dirname(path));
-      await removeEmptyFolders(dirname(path), root.folder);
+    await this.#withRetries(`remove ${JSON.stringify(key)}`, signal, async () => {
+      const { path, root } = await this.#resolveKey(key);
+      if ((await ignoreMissing(unlink(path), true)) === null) return;
+      await syncDirectory(dirname(path));
+      await removeEmptyDirectories(dirname(path), root.folder);
     });
   }
 
@@ -154,9 +166,9 @@ class FileStore implements ObjectStore {
     // Nothing is open between calls.
   }
 
-  async #attempt<T>(doing: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  async #withRetries<T>(doing: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     try {
-      return await retrying(work, { signal, mayPass });
+      return await withRetries(work, { signal, mayPass });
     } catch (error) {
       signal.throwIfAborted();
       throw fileStoreError(error, this.place, doing);
@@ -167,38 +179,40 @@ class FileStore implements ObjectStore {
    * Resolves a key to a path. Symbolic links to directories are rejected, because they could lead
    * out of the backup store.
    */
-  async #find(key: string): Promise<Found> {
+  async #resolveKey(key: string): Promise<ResolvedKey> {
     const parts = keyParts(key, this.place);
     const root = await findFileRoot(this.#path);
     const path = join(root.folder, ...parts);
     for (let depth = 1; depth < parts.length; depth++) {
       const folder = join(root.folder, ...parts.slice(0, depth));
-      const info = await unlessGone(lstat(folder), true);
+      const info = await ignoreMissing(lstat(folder), true);
       if (info === null) break;
-      if (!info.isDirectory()) throw this.#unusable(`${folder} is not a directory`);
+      if (!info.isDirectory()) throw this.#directoryError(`${folder} is not a directory`);
     }
     return { root, path, folders: parts.slice(0, -1) };
   }
 
   /** Refuses to write if the disk has changed, because the last listing does not apply to it. */
-  async #findToWrite(key: string): Promise<Found> {
-    const found = await this.#find(key);
-    if (this.#listed === null || this.#listed === found.root.identity) return found;
-    throw this.#unusable(moved);
+  async #resolveKeyForWrite(key: string): Promise<ResolvedKey> {
+    const found = await this.#resolveKey(key);
+    if (this.#listedIdentity === null || this.#listedIdentity === found.root.identity) return found;
+    throw this.#directoryError(mountChangedDetail);
   }
 
-  async #begin(key: string): Promise<Found & { readonly temporary: Temporary }> {
-    const found = await this.#findToWrite(key);
-    if ((await unlessGone(lstat(found.path), true)) !== null)
+  async #prepareCreate(key: string): Promise<ResolvedKey & { readonly temporary: TemporaryFile }> {
+    const found = await this.#resolveKeyForWrite(key);
+    if ((await ignoreMissing(lstat(found.path), true)) !== null)
       throw storeError('exists', { place: this.place, doing: `write ${JSON.stringify(key)}` });
-    return this.#openBeside(found);
+    return this.#openTemporaryFor(found);
   }
 
-  async #openBeside(found: Found): Promise<Found & { readonly temporary: Temporary }> {
+  async #openTemporaryFor(
+    found: ResolvedKey,
+  ): Promise<ResolvedKey & { readonly temporary: TemporaryFile }> {
     const { root, folders } = found;
     if (root.identity === null) {
-      await makeFolder(root.folder);
-      await syncFolder(dirname(root.folder));
+      await makeDirectory(root.folder);
+      await syncDirectory(dirname(root.folder));
     }
     return { ...found, temporary: await openTemporary(root.folder, folders) };
   }
@@ -207,7 +221,7 @@ class FileStore implements ObjectStore {
    * Removes stale temporary files before each write, because they may be filling the disk. Failures
    * are retried next time.
    */
-  async #sweep({ folder }: FileRoot, { file }: Temporary): Promise<void> {
+  async #removeStaleTemporaries({ folder }: FileRoot, { file }: TemporaryFile): Promise<void> {
     if (this.#temporary.length === 0) return;
     const { mtimeMs: nowMs } = await file.stat();
     const known = this.#temporary;
@@ -215,19 +229,19 @@ class FileStore implements ObjectStore {
   }
 
   /** Throws if the disk was mounted or unmounted during a listing, which is then incomplete. */
-  async #checkUnmoved(before: FileRoot): Promise<void> {
+  async #checkSameMount(before: FileRoot): Promise<void> {
     const after = await findFileRoot(this.#path);
-    if (after.identity !== before.identity) throw this.#unusable(moved);
+    if (after.identity !== before.identity) throw this.#directoryError(mountChangedDetail);
   }
 
-  #unusable(detail: string) {
+  #directoryError(detail: string) {
     return storeError('failed', { place: this.place, doing: 'use its directory', detail });
   }
 }
 
-const moved = 'its disk was mounted or unmounted during the operation';
+const mountChangedDetail = 'its disk was mounted or unmounted during the operation';
 
-interface Found {
+interface ResolvedKey {
   readonly root: FileRoot;
   readonly path: string;
   readonly folders: readonly string[];
@@ -237,19 +251,19 @@ interface Found {
  * Removes a temporary file after an error. Further errors are ignored, because the first one is
  * reported. A file that cannot be removed now is cleaned up once it is stale.
  */
-async function discard({ file, path }: Temporary, root: FileRoot): Promise<void> {
+async function discard({ file, path }: TemporaryFile, root: FileRoot): Promise<void> {
   await file.close().catch(() => undefined);
   await unlinkEventually(path).catch(() => undefined);
-  await removeEmptyFolders(dirname(path), root.folder).catch(() => undefined);
+  await removeEmptyDirectories(dirname(path), root.folder).catch(() => undefined);
 }
 
 async function singleFile(path: string, { signal }: Bounds): Promise<SingleObject | null> {
-  const place = placeOf(path);
+  const place = fileUrlOf(path);
   const doing = 'read the snapshot file';
   signal.throwIfAborted();
   await findFileRoot(path);
   try {
-    const info = await unlessGone(stat(path), true);
+    const info = await ignoreMissing(stat(path), true);
     if (!info?.isFile()) return null;
     return {
       name: path,

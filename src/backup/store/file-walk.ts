@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { textOf } from '../../errors/e2d-error.ts';
 import { codeOf, isForbidden } from './file-fault.ts';
-import { isKeyPart, TEMPORARY } from './file-key.ts';
+import { isKeyPart, TEMPORARY_PREFIX } from './file-key.ts';
 import { lstat, readdir, rmdir, unlink } from './limited-files.ts';
 
 export interface FoundFile {
@@ -19,9 +19,9 @@ export interface InaccessibleDirectory {
   readonly problem: string;
 }
 
-interface Walk {
+interface WalkOptions {
   readonly enter: (key: string) => boolean;
-  readonly closed?: (folder: InaccessibleDirectory) => void;
+  readonly closed?: (directory: InaccessibleDirectory) => void;
   /** Only keys that sort after this one are visited. */
   readonly after?: string;
   readonly below?: string;
@@ -36,20 +36,22 @@ const STALE_TEMPORARY_MS = 24 * 60 * 60 * 1000;
  * a directory is an error.
  */
 export async function* filesUnder(
-  folder: string,
-  { enter, closed, after = '', below = '' }: Walk,
+  directory: string,
+  { enter, closed, after = '', below = '' }: WalkOptions,
 ): AsyncGenerator<FoundFile> {
-  const names = await unlessGone(readdir(join(folder, below)), below !== '').catch((error) => {
-    if (below === '' || closed === undefined || !isForbidden(error)) throw error;
-    closed({ key: `${below}/`, problem: textOf(error) });
-    return null;
-  });
+  const names = await ignoreMissing(readdir(join(directory, below)), below !== '').catch(
+    (error) => {
+      if (below === '' || closed === undefined || !isForbidden(error)) throw error;
+      closed({ key: `${below}/`, problem: textOf(error) });
+      return null;
+    },
+  );
   for (const name of names ?? []) {
     const key = below === '' ? name : `${below}/${name}`;
     if (`${key}/` < after && !after.startsWith(`${key}/`)) continue;
-    const info = await unlessGone(lstat(join(folder, key)), true);
+    const info = await ignoreMissing(lstat(join(directory, key)), true);
     if (info?.isDirectory() && isKeyPart(name) && enter(key)) {
-      yield* filesUnder(folder, { enter, ...(closed && { closed }), after, below: key });
+      yield* filesUnder(directory, { enter, ...(closed && { closed }), after, below: key });
     }
     if (info?.isFile() && key > after)
       yield { key, name, sizeBytes: info.size, modifiedMs: info.mtimeMs };
@@ -57,7 +59,7 @@ export async function* filesUnder(
 }
 
 export function isTemporary({ name }: FoundFile): boolean {
-  return name.startsWith(TEMPORARY);
+  return name.startsWith(TEMPORARY_PREFIX);
 }
 
 /**
@@ -66,24 +68,24 @@ export function isTemporary({ name }: FoundFile): boolean {
  * clock may differ.
  */
 export async function removeStaleTemporaryFiles(
-  folder: string,
+  directory: string,
   temporary: readonly FoundFile[],
   nowMs: number,
 ): Promise<readonly FoundFile[]> {
-  const isLeft = ({ modifiedMs }: FoundFile) => modifiedMs <= nowMs - STALE_TEMPORARY_MS;
-  for (const { key } of temporary.filter(isLeft)) {
-    const path = join(folder, key);
-    await unlessGone(unlink(path), true);
-    await removeEmptyFolders(dirname(path), folder);
+  const isStale = ({ modifiedMs }: FoundFile) => modifiedMs <= nowMs - STALE_TEMPORARY_MS;
+  for (const { key } of temporary.filter(isStale)) {
+    const path = join(directory, key);
+    await ignoreMissing(unlink(path), true);
+    await removeEmptyDirectories(dirname(path), directory);
   }
-  return temporary.filter((file) => !isLeft(file));
+  return temporary.filter((file) => !isStale(file));
 }
 
 /** Removes `from` and its parents while they are empty, but never `root`. */
-export async function removeEmptyFolders(from: string, root: string): Promise<void> {
-  for (let folder = from; folder !== root; folder = dirname(folder)) {
+export async function removeEmptyDirectories(from: string, root: string): Promise<void> {
+  for (let directory = from; directory !== root; directory = dirname(directory)) {
     try {
-      await rmdir(folder);
+      await rmdir(directory);
     } catch (error) {
       if (/^(ENOTEMPTY|EEXIST)$/.test(codeOf(error))) return;
       if (codeOf(error) !== 'ENOENT') throw error;
@@ -91,11 +93,11 @@ export async function removeEmptyFolders(from: string, root: string): Promise<vo
   }
 }
 
-export async function unlessGone<T>(work: Promise<T>, mayBeGone: boolean): Promise<T | null> {
+export async function ignoreMissing<T>(work: Promise<T>, mayBeMissing: boolean): Promise<T | null> {
   try {
     return await work;
   } catch (error) {
-    if (mayBeGone && codeOf(error) === 'ENOENT') return null;
+    if (mayBeMissing && codeOf(error) === 'ENOENT') return null;
     throw error;
   }
 }

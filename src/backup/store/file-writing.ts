@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { corrupt } from '../formats/format-errors.ts';
+import { corruptError } from '../formats/format-errors.ts';
 import { writeAll } from '../formats/private-file.ts';
 import { Checksum } from './checksum.ts';
-import { codeOf, syncFolder } from './file-fault.ts';
-import { TEMPORARY } from './file-key.ts';
-import { FileReread, type Reread } from './file-reread.ts';
-import { unlessGone } from './file-walk.ts';
+import { codeOf, syncDirectory } from './file-fault.ts';
+import { TEMPORARY_PREFIX } from './file-key.ts';
+import { FileReadBack, type ReadBackResult } from './file-reread.ts';
+import { ignoreMissing } from './file-walk.ts';
 import {
   chown,
   type link,
@@ -20,26 +20,29 @@ import {
 } from './limited-files.ts';
 import { untilAborted } from './retry.ts';
 
-export interface Temporary {
+export interface TemporaryFile {
   readonly path: string;
   readonly file: OpenFile;
 }
 
 /** Converts a file system error to a backup store error. */
-export type Guard = <T>(work: Promise<T>) => Promise<T>;
+export type ErrorWrapper = <T>(work: Promise<T>) => Promise<T>;
 
 /** link(2): creates the new name atomically, or fails with EEXIST when it is taken. */
 export type Link = typeof link;
 
 /** Opens a new temporary file, creating its directory if needed. */
-export async function openTemporary(root: string, folders: readonly string[]): Promise<Temporary> {
-  const path = join(root, ...folders, TEMPORARY + randomBytes(8).toString('hex'));
-  const giveAway = await ownerOf(root);
+export async function openTemporary(
+  root: string,
+  directories: readonly string[],
+): Promise<TemporaryFile> {
+  const path = join(root, ...directories, TEMPORARY_PREFIX + randomBytes(8).toString('hex'));
+  const chownToOwner = await storeOwnerChown(root);
   for (let attempt = 1; ; attempt++) {
-    await makeFolders(root, folders, giveAway);
+    await makeDirectories(root, directories, chownToOwner);
     try {
       const file = await open(path, 'wx+', 0o600);
-      await giveAway((uid, gid) => file.chown(uid, gid));
+      await chownToOwner((uid, gid) => file.chown(uid, gid));
       return { path, file };
     } catch (error) {
       // Another process may have just removed the directory along with its last object.
@@ -56,7 +59,7 @@ type ChownToStoreOwner = (chown: Chown) => Promise<void>;
  * service could not read a snapshot that root took manually. A file server that refuses the chown
  * manages its own users, so that error is ignored.
  */
-async function ownerOf(root: string): Promise<ChownToStoreOwner> {
+async function storeOwnerChown(root: string): Promise<ChownToStoreOwner> {
   if (process.geteuid?.() !== 0) return async () => undefined;
   const { uid, gid } = await stat(root);
   return async (chown) => {
@@ -67,23 +70,23 @@ async function ownerOf(root: string): Promise<ChownToStoreOwner> {
   };
 }
 
-async function makeFolders(
+async function makeDirectories(
   root: string,
-  folders: readonly string[],
-  giveAway: ChownToStoreOwner,
+  directories: readonly string[],
+  chownToOwner: ChownToStoreOwner,
 ): Promise<void> {
-  let folder = root;
-  for (const part of folders) {
-    folder = join(folder, part);
-    const made = folder;
-    if (await makeFolder(made)) await giveAway((uid, gid) => chown(made, uid, gid));
+  let directory = root;
+  for (const part of directories) {
+    directory = join(directory, part);
+    const created = directory;
+    if (await makeDirectory(created)) await chownToOwner((uid, gid) => chown(created, uid, gid));
   }
 }
 
 /** Creates a directory. Returns false if it already exists. */
-export async function makeFolder(folder: string): Promise<boolean> {
+export async function makeDirectory(directory: string): Promise<boolean> {
   try {
-    await mkdir(folder, { mode: 0o700 });
+    await mkdir(directory, { mode: 0o700 });
     return true;
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error;
@@ -99,7 +102,7 @@ export async function makeFolder(folder: string): Promise<boolean> {
 export async function writeBody(
   file: OpenFile,
   body: AsyncIterable<Uint8Array>,
-  { signal, guard }: { readonly signal: AbortSignal; readonly guard: Guard },
+  { signal, guard }: { readonly signal: AbortSignal; readonly guard: ErrorWrapper },
 ): Promise<void> {
   const chunks = body[Symbol.asyncIterator]();
   let ended = false;
@@ -128,10 +131,10 @@ export async function writeBody(
   }
   const found = await guard(sync.finish());
   if (found.sizeBytes !== sizeBytes) {
-    throw corrupt(`${sizeBytes} bytes were written, but ${found.sizeBytes} were read back`);
+    throw corruptError(`${sizeBytes} bytes were written, but ${found.sizeBytes} were read back`);
   }
   if (found.checksum !== checksum.finish()) {
-    throw corrupt('the data read back from the backup store differs from what was written');
+    throw corruptError('the data read back from the backup store differs from what was written');
   }
 }
 
@@ -143,14 +146,14 @@ const syncEveryBytes = 16 * 1024 * 1024;
  */
 class IncrementalSync {
   readonly #file: OpenFile;
-  readonly #reread: FileReread;
-  #keeping: Promise<void> = Promise.resolve();
-  #written = 0;
-  #kept = 0;
+  readonly #readBack: FileReadBack;
+  #syncing: Promise<void> = Promise.resolve();
+  #writtenBytes = 0;
+  #syncedBytes = 0;
 
   constructor(file: OpenFile) {
     this.#file = file;
-    this.#reread = new FileReread(file);
+    this.#readBack = new FileReadBack(file);
   }
 
   /**
@@ -158,38 +161,38 @@ class IncrementalSync {
    * back.
    */
   async before(bytes: number): Promise<void> {
-    if (this.#written - this.#kept >= syncEveryBytes) {
-      await this.#keeping;
-      this.#kept = this.#written;
-      this.#keeping = this.#keep(this.#written);
+    if (this.#writtenBytes - this.#syncedBytes >= syncEveryBytes) {
+      await this.#syncing;
+      this.#syncedBytes = this.#writtenBytes;
+      this.#syncing = this.#syncAndReadBack(this.#writtenBytes);
       // Avoids an unhandled rejection. The promise is awaited before the next sync.
-      this.#keeping.catch(() => undefined);
+      this.#syncing.catch(() => undefined);
     }
-    this.#written += bytes;
+    this.#writtenBytes += bytes;
   }
 
   /** Resolves when no sync is under way; rejects when the latest one failed. */
   idle(): Promise<void> {
-    return this.#keeping;
+    return this.#syncing;
   }
 
   /** Syncs the file once all is written, and returns what was read back. */
-  async finish(): Promise<Reread> {
+  async finish(): Promise<ReadBackResult> {
     // A sync error is reported to only one call, so the last sync would not repeat an earlier one.
-    await this.#keeping;
+    await this.#syncing;
     await this.#file.sync();
-    return this.#reread.toTheEnd();
+    return this.#readBack.readToEnd();
   }
 
-  async #keep(end: number): Promise<void> {
+  async #syncAndReadBack(end: number): Promise<void> {
     await this.#file.datasync();
-    await this.#reread.upTo(end);
+    await this.#readBack.upTo(end);
   }
 }
 
 /** Writes `text` to the temporary file, and renames it over `to`. */
-export async function replaceBy(
-  { file, path }: Temporary,
+export async function replaceAtomically(
+  { file, path }: TemporaryFile,
   text: string,
   to: string,
 ): Promise<void> {
@@ -197,10 +200,10 @@ export async function replaceBy(
   await file.sync();
   await file.close();
   await rename(path, to);
-  await syncFolder(dirname(to));
+  await syncDirectory(dirname(to));
 }
 
-interface Naming {
+interface PublishOptions {
   readonly from: string;
   readonly to: string;
   readonly root: string;
@@ -212,22 +215,22 @@ interface Naming {
  * file: rejects with EEXIST when the name is taken. After any other failure the name does not
  * exist.
  */
-export async function publish(naming: Naming): Promise<void> {
-  const { from, to, root, link } = naming;
-  const named = await giveName(from, to, link);
+export async function publish(options: PublishOptions): Promise<void> {
+  const { from, to, root, link } = options;
+  const method = await linkOrRename(from, to, link);
   try {
-    if (named === 'linked') await unlink(from);
-    for (let folder = dirname(to); ; folder = dirname(folder)) {
-      await syncFolder(folder);
-      if (folder === root) return;
+    if (method === 'linked') await unlink(from);
+    for (let directory = dirname(to); ; directory = dirname(directory)) {
+      await syncDirectory(directory);
+      if (directory === root) return;
     }
   } catch (error) {
-    await unlessGone(unlink(to), true);
+    await ignoreMissing(unlink(to), true);
     throw error;
   }
 }
 
-async function giveName(from: string, to: string, link: Link): Promise<'linked' | 'renamed'> {
+async function linkOrRename(from: string, to: string, link: Link): Promise<'linked' | 'renamed'> {
   try {
     await link(from, to);
     return 'linked';
@@ -246,10 +249,10 @@ async function giveName(from: string, to: string, link: Link): Promise<'linked' 
  * dead process's claim is cleaned up with the other temporary files.
  */
 async function renameUnderClaim(from: string, to: string): Promise<void> {
-  const claim = join(dirname(to), `${TEMPORARY}claim-${basename(to)}`);
+  const claim = join(dirname(to), `${TEMPORARY_PREFIX}claim-${basename(to)}`);
   await (await open(claim, 'wx', 0o600)).close();
   try {
-    if ((await unlessGone(lstat(to), true)) !== null)
+    if ((await ignoreMissing(lstat(to), true)) !== null)
       throw Object.assign(new Error(`${to} already exists`), { code: 'EEXIST' });
     await rename(from, to);
   } finally {

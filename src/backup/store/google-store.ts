@@ -6,19 +6,19 @@ import {
   type CloudFailure,
   CloudObjects,
   type CloudService,
-  type NewObject,
+  type ObjectUpload,
 } from './cloud-objects.ts';
 import type { Page, PageRequest } from './list-pages.ts';
 import type { Bounds, OpenStore } from './object-store.ts';
 import type { Part } from './parts.ts';
 import type { CloudLocation } from './store-url.ts';
-import type { Answer } from './whole-object.ts';
+import type { ObjectResponse } from './whole-object.ts';
 
 const scopes = 'https://www.googleapis.com/auth/devstorage.read_write';
 const credentialsRemedy =
   "Provide credentials with GOOGLE_APPLICATION_CREDENTIALS or the machine's service account.";
 /** The metadata key by which a writer recognizes its own object after a lost response. */
-const writerName = 'e2d-writer';
+const writerMetadataKey = 'e2d-writer';
 /** The HTTP status for an accepted part that is not the last. */
 const resumeIncompleteStatus = 308;
 
@@ -45,7 +45,7 @@ interface GoogleRequest extends Bounds {
 }
 
 /** No credentials are available, or they were rejected. */
-class NoCredentials extends Error {}
+class NoCredentialsError extends Error {}
 
 const pageSchema = z.object({
   kind: z.literal('storage#objects'),
@@ -100,7 +100,7 @@ class GoogleBucket implements CloudService {
       return client;
     } catch (cause) {
       this.#auth = null;
-      throw Object.assign(new NoCredentials(), failureSchema.parse(cause));
+      throw Object.assign(new NoCredentialsError(), failureSchema.parse(cause));
     }
   }
 
@@ -120,7 +120,7 @@ class GoogleBucket implements CloudService {
     key: string,
     rest: { offset: number; version: string } | null,
     { signal }: Bounds,
-  ): Promise<Answer> {
+  ): Promise<ObjectResponse> {
     const { data: body, headers } = await this.ask<unknown>({
       path: this.pathOf(key),
       params: { alt: 'media', ifGenerationMatch: rest?.version },
@@ -134,18 +134,18 @@ class GoogleBucket implements CloudService {
     return { body, version: headers.get('x-goog-generation'), sizeBytes };
   }
 
-  async begin(key: string, { signal }: Bounds): Promise<NewObject> {
+  async begin(key: string, { signal }: Bounds): Promise<ObjectUpload> {
     const writer = randomUUID();
     const { headers } = await this.ask({
       method: 'POST',
       path: `/upload${this.pathOf()}`,
       params: { uploadType: 'resumable', name: key, ifGenerationMatch: '0' },
-      data: { contentType: 'application/octet-stream', metadata: { [writerName]: writer } },
+      data: { contentType: 'application/octet-stream', metadata: { [writerMetadataKey]: writer } },
       signal,
     });
     const session = headers.get('location');
     if (session === null) throw new Error('the response has no upload URL');
-    return new NewGoogleObject(this, { key, writer, session });
+    return new GoogleUpload(this, { key, writer, session });
   }
 
   async replace(key: string, data: Buffer, { signal }: Bounds): Promise<void> {
@@ -165,11 +165,11 @@ class GoogleBucket implements CloudService {
   }
 
   failureOf(error: unknown): CloudFailure {
-    const remedy = error instanceof NoCredentials ? { remedy: credentialsRemedy } : {};
+    const remedy = error instanceof NoCredentialsError ? { remedy: credentialsRemedy } : {};
     const { status, code } = failureSchema.parse(error);
-    const refusal = refusalSchema.safeParse(error).data?.response.data.error.errors[0];
+    const apiError = apiErrorSchema.safeParse(error).data?.response.data.error.errors[0];
     if (status === 401) this.#auth = null;
-    return { status, code: refusal?.reason ?? String(code), ...remedy };
+    return { status, code: apiError?.reason ?? String(code), ...remedy };
   }
 }
 
@@ -178,33 +178,33 @@ const failureSchema = z.object({
   status: z.number().nullable().catch(null),
   code: z.union([z.string(), z.number()]).catch(''),
 });
-const refusalSchema = z.object({
+const apiErrorSchema = z.object({
   response: z.object({
     data: z.object({ error: z.object({ errors: z.array(z.object({ reason: z.string() })) }) }),
   }),
 });
 
-interface Begun {
+interface UploadSession {
   readonly key: string;
   readonly writer: string;
   readonly session: string;
 }
 
 /** A resumable upload. Google deletes an unfinished one after a week. */
-class NewGoogleObject implements NewObject {
+class GoogleUpload implements ObjectUpload {
   readonly #bucket: GoogleBucket;
-  readonly #begun: Begun;
+  readonly #session: UploadSession;
   readonly #md5 = createHash('md5');
   #hashedParts = 0;
   /** The bytes of all parts before the one that is being sent. */
   #sentBytes = 0;
   /** True while it is unknown how many bytes the service has stored. */
-  #isUnsure = false;
+  #isOffsetUnknown = false;
   #isDamaged = false;
 
-  constructor(bucket: GoogleBucket, begun: Begun) {
+  constructor(bucket: GoogleBucket, uploadSession: UploadSession) {
     this.#bucket = bucket;
-    this.#begun = begun;
+    this.#session = uploadSession;
   }
 
   async send({ number, bytes, isLast }: Part, { signal }: Bounds): Promise<void> {
@@ -212,47 +212,50 @@ class NewGoogleObject implements NewObject {
     this.#hashedParts = number;
     const end = this.#sentBytes + bytes.length;
     const total = isLast ? String(end) : '*';
-    let kept: number | null = this.#sentBytes;
-    if (this.#isUnsure) kept = await this.#put(Buffer.alloc(0), `bytes */${total}`, signal);
-    this.#isUnsure = true;
-    while (kept !== null && (kept < end || isLast)) {
-      const rest = bytes.subarray(kept - this.#sentBytes);
-      const range = rest.length === 0 ? '*' : `${kept}-${end - 1}`;
-      const before = kept;
-      kept = await this.#put(rest, `bytes ${range}/${total}`, signal);
-      if (kept !== null && kept <= before) throw new Error('the upload makes no progress');
+    let storedBytes: number | null = this.#sentBytes;
+    if (this.#isOffsetUnknown)
+      storedBytes = await this.#put(Buffer.alloc(0), `bytes */${total}`, signal);
+    this.#isOffsetUnknown = true;
+    while (storedBytes !== null && (storedBytes < end || isLast)) {
+      const rest = bytes.subarray(storedBytes - this.#sentBytes);
+      const range = rest.length === 0 ? '*' : `${storedBytes}-${end - 1}`;
+      const before = storedBytes;
+      storedBytes = await this.#put(rest, `bytes ${range}/${total}`, signal);
+      if (storedBytes !== null && storedBytes <= before)
+        throw new Error('the upload makes no progress');
     }
-    this.#isUnsure = false;
+    this.#isOffsetUnknown = false;
     this.#sentBytes = end;
   }
 
   /** Returns how many bytes the service has stored, or null if the object is complete. */
   async #put(data: Buffer, range: string, signal: AbortSignal): Promise<number | null> {
     const headers = { 'content-range': range, 'content-type': 'application/octet-stream' };
-    const { session: path } = this.#begun;
-    const answer = await this.#bucket.ask({ method: 'PUT', path, headers, data, signal });
-    if (answer.status !== resumeIncompleteStatus) {
-      this.#compare(objectSchema.parse(answer.data).md5Hash);
+    const { session: path } = this.#session;
+    const putResponse = await this.#bucket.ask({ method: 'PUT', path, headers, data, signal });
+    if (putResponse.status !== resumeIncompleteStatus) {
+      this.#verifyChecksum(objectSchema.parse(putResponse.data).md5Hash);
       return null;
     }
-    const last = /^bytes=0-(\d+)$/.exec(answer.headers.get('range') ?? '')?.[1];
+    const last = /^bytes=0-(\d+)$/.exec(putResponse.headers.get('range') ?? '')?.[1];
     return last === undefined ? 0 : Number(last) + 1;
   }
 
-  #compare(found: string | undefined): void {
+  #verifyChecksum(found: string | undefined): void {
     if (found === this.#md5.copy().digest('base64')) return;
     this.#isDamaged = true;
     throw Object.assign(new Error(), { status: 400, code: 'OtherChecksum' });
   }
 
-  async takeBack({ signal }: Bounds): Promise<void> {
-    const { key, writer, session } = this.#begun;
+  async abortUpload({ signal }: Bounds): Promise<void> {
+    const { key, writer, session } = this.#session;
     // Google answers this with 499.
     await this.#bucket.ask({ method: 'DELETE', path: session, signal }).catch(() => undefined);
     if (!this.#isDamaged) return;
     const params = { fields: 'generation,metadata' };
     const { data } = await this.#bucket.ask({ path: this.#bucket.pathOf(key), params, signal });
     const { generation, metadata } = objectSchema.parse(data);
-    if (metadata?.[writerName] === writer) await this.#bucket.remove(key, { signal }, generation);
+    if (metadata?.[writerMetadataKey] === writer)
+      await this.#bucket.remove(key, { signal }, generation);
   }
 }

@@ -3,31 +3,31 @@ import * as files from 'node:fs/promises';
 import { FileCallLimiter } from './call-limits.ts';
 
 /** Shared by all backup stores, because their calls block the same process-wide thread pool. */
-const limits = new FileCallLimiter();
+const limiter = new FileCallLimiter();
 
-type FileCall = (...given: never[]) => Promise<unknown>;
+type FileCall = (...args: never[]) => Promise<unknown>;
 
 /** Wraps a file system function so that it returns in time, or rejects with `NoAnswer`. */
-export function limited<Call extends FileCall>(call: Call): Call {
-  return ((...given: never[]) => limits.make(() => call(...given))) as Call;
+export function withCallLimit<Call extends FileCall>(call: Call): Call {
+  return ((...args: never[]) => limiter.make(() => call(...args))) as Call;
 }
 
 // The `node:fs/promises` functions for file stores, which must never call that module directly.
-export const chown = limited(files.chown);
-export const link = limited(files.link);
-export const lstat = limited(files.lstat);
-export const mkdir = limited(files.mkdir);
-export const readFile = limited(files.readFile);
-export const readdir = limited(files.readdir);
-export const realpath = limited(files.realpath);
-export const rename = limited(files.rename);
-export const rmdir = limited(files.rmdir);
-export const stat = limited(files.stat);
-export const unlink = limited(files.unlink);
+export const chown = withCallLimit(files.chown);
+export const link = withCallLimit(files.link);
+export const lstat = withCallLimit(files.lstat);
+export const mkdir = withCallLimit(files.mkdir);
+export const readFile = withCallLimit(files.readFile);
+export const readdir = withCallLimit(files.readdir);
+export const realpath = withCallLimit(files.realpath);
+export const rename = withCallLimit(files.rename);
+export const rmdir = withCallLimit(files.rmdir);
+export const stat = withCallLimit(files.stat);
+export const unlink = withCallLimit(files.unlink);
 
 /** Removes a file now, or as soon as the file system responds again. */
 export function unlinkEventually(path: string): Promise<void> {
-  return limits.owe(() => files.unlink(path));
+  return limiter.runEventually(() => files.unlink(path));
 }
 
 /** The part of `FileHandle` that a file store uses. */
@@ -48,18 +48,18 @@ export interface OpenFile {
 
 /** Opens a file whose methods are also limited. A file that opens after the timeout is closed. */
 export async function open(path: string, flags: string | number, mode?: number): Promise<OpenFile> {
-  const close = (file: files.FileHandle) => limits.owe(() => file.close());
-  const file = await limits.make(
+  const close = (file: files.FileHandle) => limiter.runEventually(() => file.close());
+  const file = await limiter.make(
     () => files.open(path, flags, mode),
-    (late) => close(late).catch(() => undefined),
+    (lateFile) => close(lateFile).catch(() => undefined),
   );
   return {
-    read: (...given) => limits.make(() => file.read(...given)),
-    write: (...given) => limits.make(() => file.write(...given)),
-    stat: () => limits.make(() => file.stat()),
-    chown: (...given) => limits.make(() => file.chown(...given)),
-    sync: () => limits.make(() => file.sync()),
-    datasync: () => limits.make(() => file.datasync()),
+    read: (...args) => limiter.make(() => file.read(...args)),
+    write: (...args) => limiter.make(() => file.write(...args)),
+    stat: () => limiter.make(() => file.stat()),
+    chown: (...args) => limiter.make(() => file.chown(...args)),
+    sync: () => limiter.make(() => file.sync()),
+    datasync: () => limiter.make(() => file.datasync()),
     close: () => close(file),
   };
 }

@@ -2,7 +2,7 @@ import type { ListBounds, StoredObject } from './object-store.ts';
 import { storeError } from './store-error.ts';
 
 /** Guards against a service that returns pages forever. */
-const mostPages = 1_000;
+const maxPages = 1_000;
 /** Sorts after every other character, also by its bytes in UTF-8. */
 const lastCharacter = '\u{10ffff}';
 
@@ -91,7 +91,7 @@ class Listing {
     const { root } = this.#service;
     let { except } = this.#bounds;
     let start: Pick<PageRequest, 'from' | 'token'> = from === prefix ? {} : { from: root + from };
-    for (let pages = 1; pages <= mostPages; pages += 1) {
+    for (let pages = 1; pages <= maxPages; pages += 1) {
       const { objects, token } = await this.#addPage({ prefix: root + prefix, ...start });
       if (token === null) return;
       if (token === start.token) break;

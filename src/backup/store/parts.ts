@@ -21,7 +21,7 @@ export function partBytesFor(expectedBytes = 0): number {
   return Math.max(5, Math.ceil(expectedBytes / PLANNED_PARTS / MIB)) * MIB;
 }
 
-interface Filling {
+interface PartInfo {
   readonly number: number;
   readonly partBytes: number;
 }
@@ -30,7 +30,11 @@ interface Filling {
  * Returns a buffer of at least `neededBytes`. The first part grows as needed, so that a small body
  * takes little memory. Later parts are allocated at full size, because all but the last are full.
  */
-function withRoom(buffer: Buffer, neededBytes: number, { number, partBytes }: Filling): Buffer {
+function ensureCapacity(
+  buffer: Buffer,
+  neededBytes: number,
+  { number, partBytes }: PartInfo,
+): Buffer {
   if (buffer.length >= neededBytes) return buffer;
   let size = number > 1 ? partBytes : Math.max(buffer.length, FIRST_BUFFER_BYTES);
   while (size < neededBytes) size *= 4;
@@ -40,32 +44,32 @@ function withRoom(buffer: Buffer, neededBytes: number, { number, partBytes }: Fi
 }
 
 /** Splits a body into parts. There is always at least one, which may be empty. */
-export async function* cutIntoParts(
+export async function* splitIntoParts(
   body: AsyncIterable<Uint8Array>,
   expectedBytes?: number,
 ): AsyncGenerator<Part> {
   const partBytes = partBytesFor(expectedBytes);
   let number = 1;
-  let filling: Buffer = Buffer.alloc(0);
-  let other: Buffer = Buffer.alloc(0);
+  let current: Buffer = Buffer.alloc(0);
+  let spare: Buffer = Buffer.alloc(0);
   let filledBytes = 0;
-  for await (const piece of body) {
-    for (let taken = 0; taken < piece.length; ) {
+  for await (const chunk of body) {
+    for (let offset = 0; offset < chunk.length; ) {
       if (filledBytes === partBytes) {
-        yield { number, bytes: filling.subarray(0, filledBytes), isLast: false };
-        [filling, other] = [other, filling];
+        yield { number, bytes: current.subarray(0, filledBytes), isLast: false };
+        [current, spare] = [spare, current];
         filledBytes = 0;
         number += 1;
         continue;
       }
-      const more = piece.subarray(taken, taken + partBytes - filledBytes);
-      filling = withRoom(filling, filledBytes + more.length, { number, partBytes });
-      filling.set(more, filledBytes);
-      filledBytes += more.length;
-      taken += more.length;
+      const slice = chunk.subarray(offset, offset + partBytes - filledBytes);
+      current = ensureCapacity(current, filledBytes + slice.length, { number, partBytes });
+      current.set(slice, filledBytes);
+      filledBytes += slice.length;
+      offset += slice.length;
     }
   }
-  yield { number, bytes: filling.subarray(0, filledBytes), isLast: true };
+  yield { number, bytes: current.subarray(0, filledBytes), isLast: true };
 }
 
 /** Yields `body`. Throws the reason of `signal` when it aborts, even while waiting for a piece. */
@@ -73,17 +77,17 @@ export async function* abortable(
   body: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
-  const pieces = body[Symbol.asyncIterator]();
+  const chunks = body[Symbol.asyncIterator]();
   let isDone = false;
   try {
     for (;;) {
-      const piece = await untilAborted(pieces.next(), signal);
-      isDone = piece.done === true;
-      if (piece.done === true) return;
-      yield piece.value;
+      const chunk = await untilAborted(chunks.next(), signal);
+      isDone = chunk.done === true;
+      if (chunk.done === true) return;
+      yield chunk.value;
     }
   } finally {
     // Do not wait for a stalled body to close. Its errors are ignored, because one came before.
-    if (!isDone) pieces.return?.()?.then(undefined, () => {});
+    if (!isDone) chunks.return?.()?.then(undefined, () => {});
   }
 }

@@ -13,18 +13,18 @@ export type CredentialSource = Extract<
 type Credentials = Awaited<ReturnType<CredentialSource>>;
 
 /** How often to reload credentials that have no expiry, because they may be replaced. */
-const lastingMs = 5 * 60_000;
+const reloadIntervalMs = 5 * 60_000;
 /** How long before their expiry credentials are renewed. */
-const marginMs = 5 * 60_000;
+const expiryMarginMs = 5 * 60_000;
 /** The minimum interval between renewals, even if the wall clock says that credentials expired. */
-const leastMs = 60_000;
+const minRenewalIntervalMs = 60_000;
 /** The timeout for a renewal. The provider may run an external process, which can hang. */
-const answerWithinMs = 30_000;
+const renewalTimeoutMs = 30_000;
 
 /** The errors with which S3 rejects credentials using status 400 instead of 401 or 403. */
-const refusals = new Set(['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired']);
+const rejectionCodes = new Set(['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired']);
 
-interface Held {
+interface CachedCredentials {
   readonly credentials: Credentials;
   /** The monotonic time at which renewal starts. */
   readonly untilMs: number;
@@ -42,16 +42,16 @@ interface Held {
  * unreadable, AWS's provider chain falls back to the machine's credentials, which may have no
  * permissions.
  */
-export class RenewedCredentials {
+export class RenewingCredentials {
   readonly #open: () => Promise<CredentialSource>;
   readonly #clock: Clock;
-  #held: Held | null = null;
+  #cached: CachedCredentials | null = null;
   /** The last credentials that the backup store accepted. Null once it rejects them. */
-  #accepted: Held | null = null;
-  #asking: Promise<Credentials> | null = null;
-  #askedMs = 0;
+  #accepted: CachedCredentials | null = null;
+  #renewing: Promise<Credentials> | null = null;
+  #requestedAtMs = 0;
   /** The number of pending provider calls, including those that timed out. */
-  #unanswered = 0;
+  #pendingCalls = 0;
 
   constructor(open: () => Promise<CredentialSource>, clock: Clock = systemClock) {
     this.#open = open;
@@ -68,16 +68,16 @@ export class RenewedCredentials {
   watch(s3: S3): void {
     s3.middlewareStack.add(
       (next) => async (args) => {
-        const keyId = signerOf(args.request);
+        const keyId = signingKeyIdOf(args.request);
         try {
-          const answer = await next(args);
+          const response = await next(args);
           this.accept(keyId);
-          return answer;
+          return response;
         } catch (error) {
           const { name, status } = failureOf(error);
-          const isRefusal = status === 401 || status === 403 || refusals.has(name);
+          const isRejection = status === 401 || status === 403 || rejectionCodes.has(name);
           // The SDK re-signs and retries a request whose error has this property.
-          if (isRefusal && this.refuse(keyId)) Object.assign(Object(error), { $retryable: {} });
+          if (isRejection && this.refuse(keyId)) Object.assign(Object(error), { $retryable: {} });
           throw error;
         }
       },
@@ -87,7 +87,7 @@ export class RenewedCredentials {
 
   /** Records that a request signed with this key succeeded. */
   accept(keyId: string | null): void {
-    if (this.#held?.credentials.accessKeyId === keyId) this.#accepted = this.#held;
+    if (this.#cached?.credentials.accessKeyId === keyId) this.#accepted = this.#cached;
   }
 
   /**
@@ -95,80 +95,81 @@ export class RenewedCredentials {
    * use a different key.
    */
   refuse(keyId: string | null): boolean {
-    const held = this.#held;
-    if (held?.credentials.accessKeyId !== keyId) return held !== null;
+    const cached = this.#cached;
+    if (cached?.credentials.accessKeyId !== keyId) return cached !== null;
     const accepted = this.#accepted;
     const nowMs = this.#clock.nowMs();
-    const askAtMs = this.#askedMs + leastMs;
+    const renewAtMs = this.#requestedAtMs + minRenewalIntervalMs;
     if (accepted && accepted.credentials.accessKeyId !== keyId && nowMs < accepted.goodUntilMs) {
-      this.#held = { ...accepted, untilMs: askAtMs };
+      this.#cached = { ...accepted, untilMs: renewAtMs };
       return true;
     }
     this.#accepted = null;
-    const untilMs = Math.min(held.untilMs, askAtMs);
-    this.#held = { ...held, untilMs, goodUntilMs: nowMs };
+    const untilMs = Math.min(cached.untilMs, renewAtMs);
+    this.#cached = { ...cached, untilMs, goodUntilMs: nowMs };
     return nowMs >= untilMs;
   }
 
   async #current(given: Parameters<CredentialSource>[0]): Promise<Credentials> {
-    const held = this.#held;
+    const cached = this.#cached;
     const nowMs = this.#clock.nowMs();
-    if (held !== null && nowMs < held.untilMs) return held.credentials;
-    this.#asking ??= this.#renew(given).finally(() => {
-      this.#asking = null;
+    if (cached !== null && nowMs < cached.untilMs) return cached.credentials;
+    this.#renewing ??= this.#renew(given).finally(() => {
+      this.#renewing = null;
     });
-    return held !== null && nowMs < held.goodUntilMs ? held.credentials : this.#asking;
+    return cached !== null && nowMs < cached.goodUntilMs ? cached.credentials : this.#renewing;
   }
 
   /** Rejects only if there are no current credentials. */
   async #renew(given: Parameters<CredentialSource>[0]): Promise<Credentials> {
     try {
-      this.#held = this.#lasting(await this.#ask(given));
+      this.#cached = this.#toCached(await this.#callProvider(given));
     } catch (problem) {
       // No new credentials are available now, but the current ones may still work.
-      if (this.#held === null) throw problem;
-      this.#held = { ...this.#held, untilMs: this.#clock.nowMs() + leastMs };
+      if (this.#cached === null) throw problem;
+      this.#cached = { ...this.#cached, untilMs: this.#clock.nowMs() + minRenewalIntervalMs };
     }
-    return this.#held.credentials;
+    return this.#cached.credentials;
   }
 
-  async #ask(given: Parameters<CredentialSource>[0]): Promise<Credentials> {
+  async #callProvider(given: Parameters<CredentialSource>[0]): Promise<Credentials> {
     const nowMs = this.#clock.nowMs();
     // Back off, because each hung call may have left a process running.
-    const pauseMs = this.#unanswered === 0 ? 0 : leastMs * 2 ** Math.min(this.#unanswered, 4);
-    if (nowMs < this.#askedMs + pauseMs) throw noAnswer();
-    this.#askedMs = nowMs;
-    this.#unanswered += 1;
-    const answer = this.#open()
+    const pauseMs =
+      this.#pendingCalls === 0 ? 0 : minRenewalIntervalMs * 2 ** Math.min(this.#pendingCalls, 4);
+    if (nowMs < this.#requestedAtMs + pauseMs) throw providerTimeoutError();
+    this.#requestedAtMs = nowMs;
+    this.#pendingCalls += 1;
+    const response = this.#open()
       .then((source) => source(given))
       .finally(() => {
-        this.#unanswered -= 1;
+        this.#pendingCalls -= 1;
       });
-    const ending = new AbortController();
-    const limit = pause(answerWithinMs, this.#clock, ending.signal).then(() => {
+    const controller = new AbortController();
+    const limit = pause(renewalTimeoutMs, this.#clock, controller.signal).then(() => {
       // A late result is still used for subsequent requests.
-      answer.then(
+      response.then(
         (late) => {
-          if (this.#askedMs === nowMs) this.#held = this.#lasting(late);
+          if (this.#requestedAtMs === nowMs) this.#cached = this.#toCached(late);
         },
         () => undefined,
       );
-      throw noAnswer();
+      throw providerTimeoutError();
     });
-    return Promise.race([answer, limit]).finally(() => ending.abort());
+    return Promise.race([response, limit]).finally(() => controller.abort());
   }
 
-  #lasting(credentials: Credentials): Held {
+  #toCached(credentials: Credentials): CachedCredentials {
     const { expiration } = credentials;
     const nowMs = this.#clock.nowMs();
-    const leftMs = expiration
+    const remainingMs = expiration
       ? expiration.getTime() - this.#clock.wallTime().getTime()
       : Number.POSITIVE_INFINITY;
-    const forMs = expiration ? leftMs - marginMs : lastingMs;
+    const usableMs = expiration ? remainingMs - expiryMarginMs : reloadIntervalMs;
     return {
       credentials,
-      untilMs: nowMs + Math.max(forMs, leastMs),
-      goodUntilMs: nowMs + leftMs,
+      untilMs: nowMs + Math.max(usableMs, minRenewalIntervalMs),
+      goodUntilMs: nowMs + remainingMs,
     };
   }
 }
@@ -176,12 +177,12 @@ export class RenewedCredentials {
 const signedSchema = z.object({ headers: z.object({ authorization: z.string() }) });
 
 /** Returns the ID of the key that signed a request, or null if it is unknown. */
-function signerOf(request: unknown): string | null {
+function signingKeyIdOf(request: unknown): string | null {
   const signed = signedSchema.safeParse(request);
   return /Credential=([^/]+)/.exec(signed.data?.headers.authorization ?? '')?.[1] ?? null;
 }
 
-function noAnswer(): E2dError {
+function providerTimeoutError(): E2dError {
   return new E2dError('The credential provider for the backup store is not responding.', {
     code: 'E2D_STORE_DENIED',
     remedy: 'Check the credential_process or the credential service in your AWS configuration.',

@@ -4,7 +4,7 @@ import type { IBackoffFactory } from 'cockatiel';
 // The rest of cockatiel would be loaded at every start.
 import { ExponentialBackoff } from 'cockatiel/dist/backoff/ExponentialBackoff.js';
 
-export interface Retrying {
+export interface RetryOptions {
   /** Cancels the retries immediately, with the signal's reason. */
   readonly signal: AbortSignal;
   /** Checks whether a failure is transient. */
@@ -19,7 +19,7 @@ export interface Retrying {
  * Retries `work` after transient failures, using exponential backoff with decorrelated jitter so
  * that nodes do not all hit a recovered backup store at once. Rejects with the last failure.
  */
-export async function retrying<T>(work: () => Promise<T>, options: Retrying): Promise<T> {
+export async function withRetries<T>(work: () => Promise<T>, options: RetryOptions): Promise<T> {
   const { signal, mayPass, attempts = 5, minMs = 200, maxMs = 5_000 } = options;
   let delays: IBackoffFactory<unknown> = new ExponentialBackoff({
     initialDelay: minMs,
@@ -54,9 +54,9 @@ export function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<
   // Parallel reads share one signal, and Node.js would warn of a leak at the eleventh listener.
   setMaxListeners(0, signal);
   return new Promise((resolve, reject) => {
-    const giveUp = () => reject(signal.reason);
-    if (signal.aborted) giveUp();
-    signal.addEventListener('abort', giveUp, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', giveUp));
+    const onAbort = () => reject(signal.reason);
+    if (signal.aborted) onAbort();
+    signal.addEventListener('abort', onAbort, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
   });
 }

@@ -13,7 +13,7 @@ interface Agents {
 
 /** Creates the HTTP agents for a service that needs its own CA or proxy. */
 export async function agentsFor({ caCertFile, proxy }: S3Settings): Promise<Agents> {
-  const trust = caCertFile === undefined ? {} : { ca: await authorities(caCertFile) };
+  const trust = caCertFile === undefined ? {} : { ca: await readCaCertificates(caCertFile) };
   if (proxy === undefined) return caCertFile === undefined ? {} : { httpsAgent: trust };
   const { HttpsProxyAgent } = await import('https-proxy-agent');
   const agent = new HttpsProxyAgent(proxy, { keepAlive: true, ...trust });
@@ -22,7 +22,7 @@ export async function agentsFor({ caCertFile, proxy }: S3Settings): Promise<Agen
   return { httpAgent: agent, httpsAgent: agent };
 }
 
-async function authorities(path: string): Promise<string[]> {
+async function readCaCertificates(path: string): Promise<string[]> {
   try {
     return [...rootCertificates, await readFile(path, 'utf8')];
   } catch (cause) {

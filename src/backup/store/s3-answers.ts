@@ -3,7 +3,7 @@ import type { S3 } from '@aws-sdk/client-s3';
 import { z } from 'zod';
 
 /** The maximum response size. A listing page has 1,000 keys of at most 1 KiB, plus some markup. */
-const MOST_BYTES = 16 * 1024 * 1024;
+const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
 
 /**
  * Aborts responses that are far larger than any valid one, because the SDK buffers a whole response
@@ -21,14 +21,14 @@ export function limitAnswers(s3: S3): void {
   );
 }
 
-const namedServer = z.object({ headers: z.object({ server: z.string() }) });
+const serverHeaderSchema = z.object({ headers: z.object({ server: z.string() }) });
 
 /** Reports the `Server` header of each response that has one. The SDK does not pass it on. */
 export function watchServerHeader(s3: S3, onServer: (server: string) => void): void {
   s3.middlewareStack.add(
     (next) => async (args) => {
       const output = await next(args);
-      const server = namedServer.safeParse(output.response).data?.headers.server;
+      const server = serverHeaderSchema.safeParse(output.response).data?.headers.server;
       if (server !== undefined) onServer(server);
       return output;
     },
@@ -38,7 +38,7 @@ export function watchServerHeader(s3: S3, onServer: (server: string) => void): v
 
 /** Makes a response body fail if it is too large. */
 export function limitResponseBody(response: unknown): void {
-  if (hasBody(response)) response.body = limited(response.body);
+  if (hasBody(response)) response.body = limitedBody(response.body);
 }
 
 function hasBody(response: unknown): response is { body: Readable } {
@@ -50,15 +50,15 @@ function hasBody(response: unknown): response is { body: Readable } {
   );
 }
 
-function limited(body: Readable): Readable {
-  return Readable.from(upTo(body, MOST_BYTES), { objectMode: false });
+function limitedBody(body: Readable): Readable {
+  return Readable.from(limitBytes(body, MAX_RESPONSE_BYTES), { objectMode: false });
 }
 
-async function* upTo(body: Readable, mostBytes: number): AsyncGenerator<Uint8Array> {
+async function* limitBytes(body: Readable, maxBytes: number): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for await (const chunk of body as AsyncIterable<Uint8Array>) {
     bytes += chunk.length;
-    if (bytes > mostBytes) throw Object.assign(new Error(), { name: 'AnswerTooLong' });
+    if (bytes > maxBytes) throw Object.assign(new Error(), { name: 'AnswerTooLong' });
     yield chunk;
   }
 }

@@ -1,5 +1,5 @@
 import type { PutObjectCommandInput, S3 } from '@aws-sdk/client-s3';
-import { RenewedCredentials } from './renewed-credentials.ts';
+import { RenewingCredentials } from './renewed-credentials.ts';
 import { untilAborted } from './retry.ts';
 import { agentsFor } from './s3-agents.ts';
 import { limitAnswers, watchServerHeader } from './s3-answers.ts';
@@ -82,7 +82,7 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
   const { S3 } = await import('@aws-sdk/client-s3');
   const region = await regionOf(location, settings);
   const credentials = credentialsOf(location, settings, region);
-  const isRenewed = credentials instanceof RenewedCredentials;
+  const isRenewed = credentials instanceof RenewingCredentials;
   const endpoint = settings.endpoint ?? location.endpoint;
   const s3 = new S3({
     region,

@@ -1,6 +1,6 @@
 import { E2dError } from '../../errors/e2d-error.ts';
 import { reloadAwsConfigFiles } from './aws-files.ts';
-import { type CredentialSource, RenewedCredentials } from './renewed-credentials.ts';
+import { type CredentialSource, RenewingCredentials } from './renewed-credentials.ts';
 import { failureOf } from './s3-errors.ts';
 import type { AccessKey, S3Settings } from './store-settings.ts';
 import type { S3Location } from './store-url.ts';
@@ -24,13 +24,13 @@ async function roleArn(): Promise<string> {
     const account = /"InstanceProfileArn"\s*:\s*"(arn:[\w-]+:iam::\d+):/.exec(info)?.[1];
     if (account !== undefined) return `${account}:role/${name.trim()}`;
   } catch (cause) {
-    throw noRole('the metadata service did not return it', cause);
+    throw noRoleError('the metadata service did not return it', cause);
   }
-  throw noRole('the instance has no instance profile');
+  throw noRoleError('the instance has no instance profile');
 }
 
-function noRole(why: string, cause?: unknown): E2dError {
-  return new E2dError(`Cannot assume this instance's role: ${why}.`, {
+function noRoleError(reason: string, cause?: unknown): E2dError {
+  return new E2dError(`Cannot assume this instance's role: ${reason}.`, {
     code: 'E2D_STORE_DENIED',
     remedy: 'Attach a role to the instance, or remove --aws-role-session-name.',
     cause,
@@ -71,7 +71,7 @@ async function assumedRole(sessionName: string, region: string): Promise<Credent
  * Creates AWS's default provider chain: environment, profile, web identity, container, instance.
  * Each chain caches its credentials.
  */
-async function chain(): Promise<CredentialSource> {
+async function defaultProviderChain(): Promise<CredentialSource> {
   const { fromNodeProviderChain } = await import('@aws-sdk/credential-providers');
   await reloadAwsConfigFiles();
   return fromNodeProviderChain();
@@ -82,13 +82,13 @@ export function credentialsOf(
   location: S3Location,
   settings: S3Settings,
   region: string,
-): AccessKey | RenewedCredentials {
+): AccessKey | RenewingCredentials {
   const key = (location.isSpaces ? settings.spacesKey : null) ?? settings.accessKey;
   if (key !== null) return key;
   const { roleSessionName } = settings;
-  return new RenewedCredentials(
+  return new RenewingCredentials(
     roleSessionName === null || location.isSpaces
-      ? chain
+      ? defaultProviderChain
       : () => assumedRole(roleSessionName, region),
   );
 }

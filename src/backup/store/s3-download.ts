@@ -4,7 +4,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { S3Bucket } from './s3-bucket.ts';
 import { failureOf, s3Error } from './s3-errors.ts';
 import { storeError } from './store-error.ts';
-import { type Answer, resumableDownload } from './whole-object.ts';
+import { type ObjectResponse, resumableDownload } from './whole-object.ts';
 
 export interface Download {
   readonly bucket: S3Bucket;
@@ -14,13 +14,13 @@ export interface Download {
   readonly signal: AbortSignal;
 }
 
-function act({ bucket, name }: Download) {
+function errorContext({ bucket, name }: Download) {
   return { place: bucket.place, doing: `read "${name}"` };
 }
 
-function answerOf(output: GetObjectCommandOutput, download: Download): Answer {
+function toObjectResponse(output: GetObjectCommandOutput, download: Download): ObjectResponse {
   if (!(output.Body instanceof Readable)) {
-    throw storeError('failed', { ...act(download), detail: 'the response has no body' });
+    throw storeError('failed', { ...errorContext(download), detail: 'the response has no body' });
   }
   return {
     body: output.Body,
@@ -33,36 +33,46 @@ function answerOf(output: GetObjectCommandOutput, download: Download): Answer {
 export async function download(target: Download): Promise<Readable> {
   const { bucket, key, signal } = target;
   const output = await bucket.call(
-    act(target).doing,
+    errorContext(target).doing,
     (options) => bucket.s3.getObject({ Bucket: bucket.name, Key: key }, options),
     signal,
   );
   // SeaweedFS answers for a directory with an empty body and an empty ETag.
   if (output.ETag === '""' && output.ContentLength === 0) {
-    answerOf(output, target).body.destroy();
-    throw storeError('missing', act(target));
+    toObjectResponse(output, target).body.destroy();
+    throw storeError('missing', errorContext(target));
   }
-  const resume = (offset: number, etag: string) => resumed(target, offset, etag);
-  return resumableDownload(answerOf(output, target), { ...act(target), signal, resume });
+  const resume = (offset: number, etag: string) => resumeDownload(target, offset, etag);
+  return resumableDownload(toObjectResponse(output, target), {
+    ...errorContext(target),
+    signal,
+    resume,
+  });
 }
 
 /** Requests the rest of the object. The ETag detects whether it was replaced. */
-async function resumed(target: Download, offset: number, etag: string): Promise<Readable> {
+async function resumeDownload(target: Download, offset: number, etag: string): Promise<Readable> {
   const { bucket, key, signal } = target;
-  const rest = { Bucket: bucket.name, Key: key, Range: `bytes=${offset}-`, IfMatch: etag };
+  const rangeRequest = { Bucket: bucket.name, Key: key, Range: `bytes=${offset}-`, IfMatch: etag };
   try {
-    const output = await bucket.send((options) => bucket.s3.getObject(rest, options), signal);
-    const { body } = answerOf(output, target);
+    const output = await bucket.send(
+      (options) => bucket.s3.getObject(rangeRequest, options),
+      signal,
+    );
+    const { body } = toObjectResponse(output, target);
     if (output.ContentRange?.startsWith(`bytes ${offset}-`) === true) return body;
     body.destroy();
-    throw storeError('failed', { ...act(target), detail: 'the service cannot resume a download' });
+    throw storeError('failed', {
+      ...errorContext(target),
+      detail: 'the service cannot resume a download',
+    });
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof E2dError || failureOf(error).status !== 412) {
-      throw s3Error(error, act(target));
+      throw s3Error(error, errorContext(target));
     }
     throw storeError('failed', {
-      ...act(target),
+      ...errorContext(target),
       cause: error,
       detail: 'the object was replaced during the download',
     });

@@ -1,5 +1,5 @@
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { type StoreFault, type StoreProblem, storeError } from './store-error.ts';
+import { type StoreErrorDetails, type StoreProblem, storeError } from './store-error.ts';
 
 /** The relevant details of an SDK error. All of them are optional in the SDK. */
 interface S3Failure {
@@ -28,13 +28,13 @@ export function failureOf(error: unknown): S3Failure {
 }
 
 /** The error names that services use for a full disk or an exhausted quota. */
-const FULL = new Set(['XMinioStorageFull', 'QuotaExceeded', 'InsufficientStorage']);
+const FULL_ERROR_NAMES = new Set(['XMinioStorageFull', 'QuotaExceeded', 'InsufficientStorage']);
 /** The errors that the SDK throws before sending a request, if it finds no credentials. */
-const NO_CREDENTIALS = new Set(['CredentialsProviderError', 'TokenProviderError']);
+const NO_CREDENTIALS_ERROR_NAMES = new Set(['CredentialsProviderError', 'TokenProviderError']);
 
-function problemOf({ name, status }: S3Failure): StoreProblem {
-  if (NO_CREDENTIALS.has(name) || status === 401 || status === 403) return 'denied';
-  if (FULL.has(name) || status === 507) return 'full';
+function classifyFailure({ name, status }: S3Failure): StoreProblem {
+  if (NO_CREDENTIALS_ERROR_NAMES.has(name) || status === 401 || status === 403) return 'denied';
+  if (FULL_ERROR_NAMES.has(name) || status === 507) return 'full';
   if (status === 404) return 'missing';
   if (status === 412) return 'exists';
   return status === null ? 'unreachable' : 'failed';
@@ -45,10 +45,10 @@ function problemOf({ name, status }: S3Failure): StoreProblem {
  * some treat the header as invalid and return 400. If a 400 has another cause, the request fails
  * again without the condition.
  */
-export function refusesCondition(error: unknown): boolean {
+export function isConditionUnsupported(error: unknown): boolean {
   const { name, status } = failureOf(error);
-  const isMistake = ['InvalidArgument', 'InvalidRequest', 'BadRequest'].includes(name);
-  return status === 501 || (status === 400 && isMistake);
+  const isBadRequest = ['InvalidArgument', 'InvalidRequest', 'BadRequest'].includes(name);
+  return status === 501 || (status === 400 && isBadRequest);
 }
 
 /** Tells whether a write collided with another request for its key. It stored nothing then. */
@@ -58,7 +58,7 @@ export function isConflict(error: unknown): boolean {
 }
 
 /** Checks whether a failed write may actually have succeeded, because a response was lost. */
-export function isUnsettled(error: unknown): boolean {
+export function isOutcomeUnknown(error: unknown): boolean {
   const { status, attempts } = failureOf(error);
   return status === null || status >= 500 || attempts > 1;
 }
@@ -70,23 +70,27 @@ export function isUnsettled(error: unknown): boolean {
 export function reasonOf(error: unknown): string {
   const { name, status } = failureOf(error);
   // Node.js errors, such as network errors, have a code and reveal only addresses.
-  const isOwn = typeof propertyOf(error, 'code') === 'string' && !NO_CREDENTIALS.has(name);
-  if (status === null && isOwn) return textOf(error);
+  const isNodeError =
+    typeof propertyOf(error, 'code') === 'string' && !NO_CREDENTIALS_ERROR_NAMES.has(name);
+  if (status === null && isNodeError) return textOf(error);
   const isNamed = /^\w{1,64}$/.test(name) && !['Error', 'UnknownError'].includes(name);
   const reason = isNamed ? name : 'no reason given';
   return status === null ? reason : `${status} ${reason}`;
 }
 
 /** Converts an SDK error to an `E2dError`. An `E2dError` is returned unchanged. */
-export function s3Error(error: unknown, act: Pick<StoreFault, 'place' | 'doing'>): E2dError {
+export function s3Error(
+  error: unknown,
+  context: Pick<StoreErrorDetails, 'place' | 'doing'>,
+): E2dError {
   if (error instanceof E2dError) return error;
   const failure = failureOf(error);
-  const problem = problemOf(failure);
+  const problem = classifyFailure(failure);
   return storeError(problem, {
-    ...act,
+    ...context,
     cause: error,
     detail: reasonOf(error),
-    ...(NO_CREDENTIALS.has(failure.name)
+    ...(NO_CREDENTIALS_ERROR_NAMES.has(failure.name)
       ? {
           remedy:
             'Provide credentials with a profile, environment variables, an instance role or flags.',

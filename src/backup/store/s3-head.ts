@@ -23,13 +23,13 @@ export async function headObject(target: S3Target): Promise<HeadObjectCommandOut
   } catch (error) {
     if (failureOf(error).status === 404) return null;
     signal.throwIfAborted();
-    const reason = failureOf(error).status === 403 ? await whyDenied(target) : null;
+    const reason = failureOf(error).status === 403 ? await fetchDenialError(target) : null;
     throw s3Error(reason ?? error, { place: bucket.place, doing });
   }
 }
 
 /** A response to HEAD has no body, so only a GET tells a wrong secret from a missing permission. */
-async function whyDenied({ bucket, key, signal }: S3Target): Promise<unknown> {
+async function fetchDenialError({ bucket, key, signal }: S3Target): Promise<unknown> {
   const firstByte = { Bucket: bucket.name, Key: key, Range: 'bytes=0-0' };
   try {
     const { Body } = await bucket.send(

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { PutObjectCommandInput } from '@aws-sdk/client-s3';
-import { retrying } from './retry.ts';
+import { withRetries } from './retry.ts';
 import type { ChecksumKind, S3Bucket } from './s3-bucket.ts';
 import { failureOf, isConflict } from './s3-errors.ts';
 
@@ -60,7 +60,7 @@ export async function putWithChecksum(
 ): Promise<boolean> {
   const request = { Bucket: bucket.name, ...bucket.encryption, ...put, ...checksum };
   const send = () => bucket.send((options) => bucket.s3.putObject(request, options), signal);
-  const response = await retrying(send, { signal, mayPass: isConflict });
+  const response = await withRetries(send, { signal, mayPass: isConflict });
   requireEtag(response);
   return isConfirmed(checksum, response);
 }

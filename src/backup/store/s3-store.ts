@@ -15,12 +15,12 @@ import type {
 } from './object-store.ts';
 import { type CallOptions, openBucket, type S3Bucket } from './s3-bucket.ts';
 import { download } from './s3-download.ts';
-import { failureOf, refusesCondition, s3Error } from './s3-errors.ts';
+import { failureOf, isConditionUnsupported, s3Error } from './s3-errors.ts';
 import { headObject } from './s3-head.ts';
 import { listS3Page } from './s3-page.ts';
 import { checksumHeader, putObject, putWithChecksum } from './s3-put.ts';
 import { upload } from './s3-upload.ts';
-import { Source } from './source.ts';
+import { TrackedBody } from './source.ts';
 import { refuseReplacing, storeError } from './store-error.ts';
 import type { S3Settings } from './store-settings.ts';
 import type { S3Location } from './store-url.ts';
@@ -28,7 +28,7 @@ import type { S3Location } from './store-url.ts';
 /** A multipart upload older than this was abandoned after a crash or a lost connection. */
 const STALE_UPLOAD_MS = 24 * 3_600_000;
 /** The most pages of unfinished uploads that one clean-up reads. */
-const MOST_PAGES = 1_000;
+const MAX_PAGES = 1_000;
 
 export interface S3Store extends OpenStore {
   /**
@@ -44,12 +44,12 @@ export async function openS3Store(location: S3Location, settings: S3Settings): P
   const objects = new S3Objects(bucket, location.prefix);
   return {
     objects,
-    single: (bounds) => findSingle(bucket, location.singleKey, bounds),
+    single: (bounds) => findSingleObject(bucket, location.singleKey, bounds),
     cleanUp: (nowMs, bounds) => objects.cleanUp(nowMs, bounds),
   };
 }
 
-async function findSingle(
+async function findSingleObject(
   bucket: S3Bucket,
   key: string,
   { signal }: Bounds,
@@ -90,7 +90,7 @@ class S3Objects implements ObjectStore {
     body: AsyncIterable<Uint8Array>,
     { signal, expectedBytes }: CreateBounds,
   ): Promise<boolean> {
-    const source = new Source(body);
+    const source = new TrackedBody(body);
     const doing = `write "${key}"`;
     const object = { bucket: this.#bucket, key: this.#root + key, doing, signal };
     try {
@@ -117,7 +117,7 @@ class S3Objects implements ObjectStore {
         await putObject(bucket, { ...object, IfNoneMatch: '*' }, signal);
         return 'written';
       } catch (error) {
-        if (refusesCondition(error)) {
+        if (isConditionUnsupported(error)) {
           // If this fails too, the condition was not the reason.
           await putObject(bucket, object, signal);
           return 'unsupported';
@@ -160,9 +160,9 @@ class S3Objects implements ObjectStore {
 
   async cleanUp(nowMs: number, { signal }: Bounds): Promise<number> {
     const { s3, name: Bucket } = this.#bucket;
-    let takenBack = 0;
+    let abortedCount = 0;
     let from = {};
-    for (let pages = 1; pages <= MOST_PAGES; pages += 1) {
+    for (let pages = 1; pages <= MAX_PAGES; pages += 1) {
       const request = { Bucket, Prefix: this.#root, ...from };
       const page = await this.#bucket.call(
         'list unfinished uploads',
@@ -172,25 +172,25 @@ class S3Objects implements ObjectStore {
       // Use the service's clock, which the SDK tracks from responses. Ours may be years off.
       const serviceNowMs = nowMs + s3.config.systemClockOffset;
       for (const { Key, UploadId, Initiated } of page.Uploads ?? []) {
-        if (Initiated === undefined || !this.#isOfSnapshot(Key)) continue;
+        if (Initiated === undefined || !this.#isBackupKey(Key)) continue;
         if (serviceNowMs - Initiated.getTime() < STALE_UPLOAD_MS) continue;
         await this.#bucket.call(
           `abort the unfinished upload of "${Key}"`,
           (options) => s3.abortMultipartUpload({ Bucket, Key, UploadId }, options),
           signal,
         );
-        takenBack += 1;
+        abortedCount += 1;
       }
-      if (page.IsTruncated !== true) return takenBack;
+      if (page.IsTruncated !== true) return abortedCount;
       from = { KeyMarker: page.NextKeyMarker, UploadIdMarker: page.NextUploadIdMarker };
     }
-    return takenBack;
+    return abortedCount;
   }
 
   /** Other tools may share the bucket, and their uploads may take days. */
-  #isOfSnapshot(key = ''): boolean {
-    const [folder = ''] = key.slice(this.#root.length).split('/');
-    return folder === changeLogDirectory || parseSnapshotId(folder) !== null;
+  #isBackupKey(key = ''): boolean {
+    const [directory = ''] = key.slice(this.#root.length).split('/');
+    return directory === changeLogDirectory || parseSnapshotId(directory) !== null;
   }
 
   async #remove(Key: string, options: CallOptions): Promise<void> {

@@ -1,9 +1,9 @@
-import { failureOf, isUnsettled, refusesCondition } from './s3-errors.ts';
+import { failureOf, isConditionUnsupported, isOutcomeUnknown } from './s3-errors.ts';
 import { headObject, type S3Target } from './s3-head.ts';
 import { storeError } from './store-error.ts';
 
 /** The metadata key by which a writer recognizes its own object after a lost response. */
-export const writerTag = 'e2d-writer';
+export const writerMetadataKey = 'e2d-writer';
 
 export interface NewS3Object extends S3Target {
   /** Unique to one call of `create`. */
@@ -46,7 +46,7 @@ async function sendWithFallback(object: NewS3Object, request: FinalRequest): Pro
   try {
     await request.send(ifAbsent);
   } catch (error) {
-    if (!refusesCondition(error)) throw error;
+    if (!isConditionUnsupported(error)) throw error;
     await request.send({});
     if (!request.isMultipart) bucket.conditions ??= 'missing';
     return;
@@ -76,15 +76,15 @@ async function repeatToTestCondition(
 /** A request that was retried may have been refused because its own first attempt succeeded. */
 async function rethrowUnlessWritten(error: unknown, object: NewS3Object): Promise<void> {
   const isRefused = failureOf(error).status === 412;
-  if (!isRefused && !isUnsettled(error)) throw error;
-  const found = await headObject(object).catch((unknown: unknown) => {
-    throw isRefused ? unknown : error;
+  if (!isRefused && !isOutcomeUnknown(error)) throw error;
+  const found = await headObject(object).catch((headError: unknown) => {
+    throw isRefused ? headError : error;
   });
-  const writer = found?.Metadata?.[writerTag];
+  const writer = found?.Metadata?.[writerMetadataKey];
   if (writer === object.writer) return;
-  const act = { place: object.bucket.place, doing: object.doing };
-  if (writer !== undefined) throw storeError('exists', act);
-  if (!isRefused || (found !== null && !isUnsettled(error))) throw error;
+  const context = { place: object.bucket.place, doing: object.doing };
+  if (writer !== undefined) throw storeError('exists', context);
+  if (!isRefused || (found !== null && !isOutcomeUnknown(error))) throw error;
   const detail = 'the service refused the write, but does not show who wrote the object';
-  throw storeError('failed', { ...act, detail });
+  throw storeError('failed', { ...context, detail });
 }

@@ -1,5 +1,5 @@
 /** A body that records its own failure, so that it is not reported as a backup store error. */
-export class Source implements AsyncIterable<Uint8Array> {
+export class TrackedBody implements AsyncIterable<Uint8Array> {
   readonly #body: AsyncIterable<Uint8Array>;
   #failure: { readonly error: unknown } | null = null;
 

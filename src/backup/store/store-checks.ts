@@ -98,14 +98,14 @@ async function checkListing(area: TestArea): Promise<string | null> {
     ['that starts in a directory', { after: `${prefix}b/` }, names.slice(1)],
     ['that skips a directory', { except: `${prefix}b/`, pageSize: 2 }, ['a/1', 'c/1', 'd']],
   ];
-  for (const [what, options, expected] of cases) {
+  for (const [description, options, expected] of cases) {
     const found = await area.objects.list(prefix, { ...area.bounds, ...options });
     const listed = found.map(({ key }) => key.slice(prefix.length));
     if (listed.join() !== expected.join()) {
-      return `A listing ${what} returned [${listed.join(' ')}] instead of [${expected.join(' ')}].`;
+      return `A listing ${description} returned [${listed.join(' ')}] instead of [${expected.join(' ')}].`;
     }
     if (found.some(({ key, sizeBytes }) => sizeBytes !== key.length - prefix.length)) {
-      return `A listing ${what} returned wrong sizes.`;
+      return `A listing ${description} returned wrong sizes.`;
     }
   }
   return null;

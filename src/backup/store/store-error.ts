@@ -1,5 +1,5 @@
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { harmless, shortened } from '../../errors/shown.ts';
+import { sanitize, truncateText } from '../../errors/shown.ts';
 
 /** The kinds of backup store problem. Each has its own error code. */
 export type StoreProblem =
@@ -11,7 +11,7 @@ export type StoreProblem =
   | 'locked'
   | 'failed';
 
-export interface StoreFault {
+export interface StoreErrorDetails {
   /** The backup store's location for display, without secrets. */
   readonly place: string;
   /** The action that failed, as the end of "cannot ...": `list "a/"`. */
@@ -22,13 +22,13 @@ export interface StoreFault {
   readonly remedy?: string;
 }
 
-interface Meaning {
+interface ProblemDescription {
   readonly code: string;
   readonly is: string;
   readonly remedy: string;
 }
 
-const problems: Readonly<Record<StoreProblem, Meaning>> = {
+const problems: Readonly<Record<StoreProblem, ProblemDescription>> = {
   unreachable: {
     code: 'E2D_STORE_UNREACHABLE',
     is: 'no response',
@@ -69,17 +69,17 @@ const problems: Readonly<Record<StoreProblem, Meaning>> = {
 /**
  * Creates an `E2dError` for `problem`. Its message gives the location, the action and the cause.
  */
-export function storeError(problem: StoreProblem, fault: StoreFault): E2dError {
+export function storeError(problem: StoreProblem, details: StoreErrorDetails): E2dError {
   const { code, is, remedy } = problems[problem];
-  const told = fault.detail ?? (fault.cause === undefined ? '' : textOf(fault.cause));
+  const rawDetail = details.detail ?? (details.cause === undefined ? '' : textOf(details.cause));
   // Text from services and listings is untrusted.
-  const detail = harmless(shortened(told, 500));
-  const doing = harmless(shortened(fault.doing, 1200));
+  const detail = sanitize(truncateText(rawDetail, 500));
+  const doing = sanitize(truncateText(details.doing, 1200));
   const reason = detail === '' ? is : `${is} (${detail.replace(/\.$/, '')})`;
-  return new E2dError(`Backup store ${fault.place}: cannot ${doing}: ${reason}.`, {
+  return new E2dError(`Backup store ${details.place}: cannot ${doing}: ${reason}.`, {
     code,
-    remedy: fault.remedy ?? remedy,
-    cause: fault.cause,
+    remedy: details.remedy ?? remedy,
+    cause: details.cause,
   });
 }
 

@@ -1,6 +1,6 @@
 import { normalize } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { shortened } from '../../errors/shown.ts';
+import { truncateText } from '../../errors/shown.ts';
 
 /** A directory, or the original e2d's single snapshot file. */
 export interface FileLocation {
@@ -72,51 +72,51 @@ const SPACES_REGION = 'us-east-1';
 export function parseStoreUrl(text: string): StoreLocation {
   const parts = /^([a-z0-9]+):\/\/([^/?#]*)([^?#]*)(.*)$/s.exec(text);
   const [, scheme = '', host = '', path = '', rest = ''] = parts ?? [];
-  const refuse: Refuse = (problem, remedy) => refusal(text, problem, remedy);
+  const urlError: UrlErrorFactory = (problem, remedy) => invalidUrlError(text, problem, remedy);
   if (host.includes('@'))
-    throw refuse('contains a user name', 'Pass credentials in environment variables or files.');
-  if (rest !== '') throw refuse('contains a query or a fragment', 'Write ? as %3F and # as %23.');
-  const decoded = decode(path, refuse);
-  if (scheme === 'file') return fileLocation(decode(host, refuse) + decoded, refuse);
-  if (scheme === 's3') return s3Location({ bucket: host, key: decoded }, refuse);
+    throw urlError('contains a user name', 'Pass credentials in environment variables or files.');
+  if (rest !== '') throw urlError('contains a query or a fragment', 'Write ? as %3F and # as %23.');
+  const decoded = decode(path, urlError);
+  if (scheme === 'file') return fileLocation(decode(host, urlError) + decoded, urlError);
+  if (scheme === 's3') return s3Location({ bucket: host, key: decoded }, urlError);
   if (scheme === 'gs' || scheme === 'azblob') {
-    return { kind: scheme, ...bucketAt(scheme, { bucket: host, key: decoded }, refuse) };
+    return { kind: scheme, ...bucketAt(scheme, { bucket: host, key: decoded }, urlError) };
   }
-  if (scheme === 'https') return spacesLocation(host, decoded, refuse);
-  throw refuse('is not supported');
+  if (scheme === 'https') return spacesLocation(host, decoded, urlError);
+  throw urlError('is not supported');
 }
 
-type Refuse = (problem: string, remedy?: string) => E2dError;
+type UrlErrorFactory = (problem: string, remedy?: string) => E2dError;
 
-function fileLocation(written: string, refuse: Refuse): FileLocation {
-  const path = normalize(written).replace(/\/+$/, '');
-  if (path === '' || path === '.') throw refuse('has no directory');
+function fileLocation(rawPath: string, urlError: UrlErrorFactory): FileLocation {
+  const path = normalize(rawPath).replace(/\/+$/, '');
+  if (path === '' || path === '.') throw urlError('has no directory');
   return { kind: 'file', path, place: `file://${path}` };
 }
 
-interface Named {
+interface BucketAndKey {
   readonly bucket: string;
   readonly key: string;
 }
 
 function bucketAt(
   scheme: keyof typeof bucketNames,
-  { bucket, key }: Named,
-  refuse: Refuse,
+  { bucket, key }: BucketAndKey,
+  urlError: UrlErrorFactory,
 ): Omit<CloudLocation, 'kind'> {
-  if (bucket === '') throw refuse('has no bucket');
+  if (bucket === '') throw urlError('has no bucket');
   const { pattern, remedy } = bucketNames[scheme];
-  const shown = JSON.stringify(shortened(bucket, 100));
-  if (!pattern.test(bucket)) throw refuse(`has the invalid bucket name ${shown}`, remedy);
+  const shown = JSON.stringify(truncateText(bucket, 100));
+  if (!pattern.test(bucket)) throw urlError(`has the invalid bucket name ${shown}`, remedy);
   const prefix = key.replace(/^\//, '').replace(/\/$/, '');
   if (prefix !== '' && prefix.split('/').some((part) => /^\.{0,2}$/.test(part)))
-    throw refuse('has an empty, "." or ".." segment in its path', 'Remove that segment.');
+    throw urlError('has an empty, "." or ".." segment in its path', 'Remove that segment.');
   const place = [`${scheme}:/`, bucket, prefix].filter((part) => part !== '').join('/');
   return { bucket, prefix, place };
 }
 
-function s3Location(named: Named, refuse: Refuse): S3Location {
-  const { prefix, ...at } = bucketAt('s3', named, refuse);
+function s3Location(bucketAndKey: BucketAndKey, urlError: UrlErrorFactory): S3Location {
+  const { prefix, ...at } = bucketAt('s3', bucketAndKey, urlError);
   return {
     kind: 's3',
     ...at,
@@ -128,41 +128,44 @@ function s3Location(named: Named, refuse: Refuse): S3Location {
   };
 }
 
-function spacesLocation(host: string, path: string, refuse: Refuse): S3Location {
+function spacesLocation(host: string, path: string, urlError: UrlErrorFactory): S3Location {
   if (!SPACES_HOST.test(host)) {
     const [, bucket, service] = SPACES_BUCKET_HOST.exec(host) ?? [];
     if (bucket !== undefined)
-      throw refuse('has the bucket in the host name', `Use https://${service}/${bucket}${path}.`);
-    throw refuse(
+      throw urlError('has the bucket in the host name', `Use https://${service}/${bucket}${path}.`);
+    throw urlError(
       'is not a DigitalOcean Spaces URL',
       'For other S3-compatible services, use s3://bucket/path with --s3-endpoint.',
     );
   }
   const [, bucket = '', key = ''] = /^\/?([^/]*)(.*)$/s.exec(path) ?? [];
-  const location = s3Location({ bucket, key }, refuse);
+  const location = s3Location({ bucket, key }, urlError);
   const endpoint = `https://${host}`;
   const place = location.place.replace('s3:/', endpoint);
   return { ...location, endpoint, regionHint: SPACES_REGION, isSpaces: true, place };
 }
 
-function decode(text: string, refuse: Refuse): string {
+function decode(text: string, urlError: UrlErrorFactory): string {
   let decoded: string;
   try {
     decoded = decodeURIComponent(text);
   } catch {
-    throw refuse('has an invalid percent-encoding', 'Write a % as %25.');
+    throw urlError('has an invalid percent-encoding', 'Write a % as %25.');
   }
-  if (/\p{Cc}/u.test(decoded)) throw refuse('contains a control character');
+  if (/\p{Cc}/u.test(decoded)) throw urlError('contains a control character');
   return decoded;
 }
 
-function refusal(url: string, problem: string, remedy?: string): E2dError {
+function invalidUrlError(url: string, problem: string, remedy?: string): E2dError {
   const shown = url.replace(/[?#].*$/s, '').replace(/^([^/]*\/\/)?[^/]*@/, '$1');
-  return new E2dError(`The backup store URL ${JSON.stringify(shortened(shown, 200))} ${problem}.`, {
-    code: 'E2D_BAD_CONFIG',
-    remedy:
-      remedy ??
-      'Use file:///directory, s3://bucket[/prefix], azblob://container[/prefix], ' +
-        'gs://bucket[/prefix] or https://<region>.digitaloceanspaces.com/<bucket>.',
-  });
+  return new E2dError(
+    `The backup store URL ${JSON.stringify(truncateText(shown, 200))} ${problem}.`,
+    {
+      code: 'E2D_BAD_CONFIG',
+      remedy:
+        remedy ??
+        'Use file:///directory, s3://bucket[/prefix], azblob://container[/prefix], ' +
+          'gs://bucket[/prefix] or https://<region>.digitaloceanspaces.com/<bucket>.',
+    },
+  );
 }

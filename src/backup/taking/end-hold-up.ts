@@ -3,7 +3,7 @@ import { startPolling } from '../../clock/keep-looking.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { SnapshotSource } from './snapshot-source.ts';
 
-const lookEveryMs = 5_000;
+const checkIntervalMs = 5_000;
 /** A single unanswered probe may just be a slow disk. */
 const maxUnansweredProbes = 2;
 /**
@@ -11,8 +11,8 @@ const maxUnansweredProbes = 2;
  * a day for a few GiB. Meanwhile etcd cannot reuse freed pages, so its database grows. Any link
  * that is useful for backups is far faster.
  */
-const leastBytes = 16 * 1024 * 1024;
-const spanMs = 10 * 60_000;
+const minBytesPerWindow = 16 * 1024 * 1024;
+const windowMs = 10 * 60_000;
 
 export interface StallGuardOptions {
   readonly source: Pick<SnapshotSource, 'isSilent'>;
@@ -33,41 +33,42 @@ export function withStallGuard(
   chunks: AsyncIterable<Uint8Array>,
   { source, place, signal, giveUp }: StallGuardOptions,
 ): AsyncIterable<Uint8Array> {
-  const taken = { bytes: 0 };
-  let silent = 0;
-  let span = { sinceMs: systemClock.nowMs(), fromBytes: 0 };
-  const look = async (ending: AbortSignal) => {
-    silent = (await source.isSilent({ signal: ending })) ? silent + 1 : 0;
-    if (silent >= maxUnansweredProbes)
-      giveUp(tooSlow(place, 'etcd is unresponsive until the transfer ends'));
-    if (systemClock.nowMs() - span.sinceMs < spanMs) return lookEveryMs;
-    const bytes = taken.bytes - span.fromBytes;
+  const transferred = { bytes: 0 };
+  let unansweredProbes = 0;
+  let window = { sinceMs: systemClock.nowMs(), fromBytes: 0 };
+  const check = async (pollSignal: AbortSignal) => {
+    unansweredProbes = (await source.isSilent({ signal: pollSignal })) ? unansweredProbes + 1 : 0;
+    if (unansweredProbes >= maxUnansweredProbes)
+      giveUp(tooSlowError(place, 'etcd is unresponsive until the transfer ends'));
+    if (systemClock.nowMs() - window.sinceMs < windowMs) return checkIntervalMs;
+    const bytes = transferred.bytes - window.fromBytes;
     const mib = Math.floor(bytes / 1024 ** 2);
-    if (bytes < leastBytes) giveUp(tooSlow(place, `only ${mib} MiB was written in ten minutes`));
-    span = { sinceMs: systemClock.nowMs(), fromBytes: taken.bytes };
-    return lookEveryMs;
+    if (bytes < minBytesPerWindow)
+      giveUp(tooSlowError(place, `only ${mib} MiB was written in ten minutes`));
+    window = { sinceMs: systemClock.nowMs(), fromBytes: transferred.bytes };
+    return checkIntervalMs;
   };
-  const { stop } = startPolling(look, { clock: systemClock, firstAfterMs: lookEveryMs });
+  const { stop } = startPolling(check, { clock: systemClock, firstAfterMs: checkIntervalMs });
   signal.addEventListener('abort', stop, { once: true });
-  return passing(chunks, taken, stop);
+  return countChunks(chunks, transferred, stop);
 }
 
-async function* passing(
+async function* countChunks(
   chunks: AsyncIterable<Uint8Array>,
-  taken: { bytes: number },
-  end: () => void,
+  transferred: { bytes: number },
+  onEnd: () => void,
 ): AsyncGenerator<Uint8Array> {
   try {
     for await (const chunk of chunks) {
-      taken.bytes += chunk.length;
+      transferred.bytes += chunk.length;
       yield chunk;
     }
   } finally {
-    end();
+    onEnd();
   }
 }
 
-function tooSlow(place: string, why: string): E2dError {
+function tooSlowError(place: string, why: string): E2dError {
   return new E2dError(
     `The snapshot was cancelled because writing to ${place} is too slow: ${why}.`,
     {

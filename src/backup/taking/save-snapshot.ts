@@ -1,21 +1,32 @@
-import { ordinalAfter, type Past } from '../../../machines/backup/past.ts';
+import { ordinalAfter, type StoredLineageState } from '../../../machines/backup/past.ts';
 import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { anySignal, deadline } from '../../clock/deadline.ts';
 import type { E2dError } from '../../errors/e2d-error.ts';
 import { renderBackupMeta } from '../catalogue/backup-meta.ts';
-import { type Begun, dataKey, metaKey, recordKey, uploadMarkerKey } from '../catalogue/layout.ts';
-import { corrupt } from '../formats/format-errors.ts';
+import {
+  dataKey,
+  metaKey,
+  recordKey,
+  type UploadMarker,
+  uploadMarkerKey,
+} from '../catalogue/layout.ts';
+import { corruptError } from '../formats/format-errors.ts';
 import { type PackSummary, packSnapshot } from '../formats/pack-snapshot.ts';
-import { PassingBytes } from '../formats/passing-bytes.ts';
+import { ByteCounter } from '../formats/passing-bytes.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, OpenStore } from '../store/object-store.ts';
 import { untilAborted } from '../store/retry.ts';
 import { jsonBody, textBody } from '../store/source.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';
 import { withStallGuard } from './end-hold-up.ts';
-import { counted, type HashKv, type OnProgress, type SnapshotSource } from './snapshot-source.ts';
+import {
+  type HashKv,
+  type OnProgress,
+  type SnapshotSource,
+  withProgress,
+} from './snapshot-source.ts';
 
 /** The part of a snapshot's record that comes neither from etcd nor from the data. */
 export type SnapshotDescription = Pick<
@@ -41,7 +52,7 @@ export interface SaveSnapshotOptions {
    * The lineage's history, used to detect a rollback. It must come from a listing made before a
    * linearizable read from the source.
    */
-  readonly past: Past;
+  readonly past: StoredLineageState;
   /** Ignored for an encrypted snapshot, which is never compressed. */
   readonly compression: 'gzip' | 'none';
   /** Null for a snapshot that is not encrypted. */
@@ -52,8 +63,8 @@ export interface SaveSnapshotOptions {
    */
   readonly withHashKv: boolean;
   /** Called once the ID and the revision are fixed, before anything slow begins. */
-  readonly onBegun?: (begun: { id: string; revision: number; takenAtMs: number }) => void;
-  readonly onHashMissed?: (problem: unknown) => void;
+  readonly onBegun?: (uploadMarker: { id: string; revision: number; takenAtMs: number }) => void;
+  readonly onHashFailed?: (problem: unknown) => void;
   readonly signal: AbortSignal;
   readonly onProgress?: OnProgress;
   /**
@@ -63,10 +74,10 @@ export interface SaveSnapshotOptions {
   readonly onLeftBehind?: (key: string, problem: unknown) => void;
   readonly wallTime: () => Date;
   /** Returns six random hexadecimal digits, which make the ID of the snapshot unique. */
-  readonly drawSuffix: () => string;
+  readonly randomSuffix: () => string;
 }
 
-const cleanUpMs = 15_000;
+const cleanupTimeoutMs = 15_000;
 
 /**
  * Takes a snapshot and uploads it. It becomes visible only after it is fully written and verified.
@@ -76,23 +87,23 @@ const cleanUpMs = 15_000;
  */
 export async function saveSnapshot(options: SaveSnapshotOptions): Promise<SnapshotRecord> {
   // Also closes etcd's stream if the backup store fails before reading the first byte.
-  const ending = new AbortController();
-  const bounds = { signal: anySignal([options.signal, ending.signal]) };
-  const giveUp = (reason: E2dError) => ending.abort(reason);
+  const controller = new AbortController();
+  const bounds = { signal: anySignal([options.signal, controller.signal]) };
+  const giveUp = (reason: E2dError) => controller.abort(reason);
   try {
     const facts = await gatherFacts(options, bounds);
     const upload = new Upload(options, facts.id);
     try {
       return await uploadAll(upload, facts, { options, bounds, giveUp });
     } catch (failure) {
-      const problem = ending.signal.aborted ? ending.signal.reason : failure;
-      ending.abort();
+      const problem = controller.signal.aborted ? controller.signal.reason : failure;
+      controller.abort();
       await upload.undo(problem);
       options.signal.throwIfAborted();
       throw problem;
     }
   } finally {
-    ending.abort();
+    controller.abort();
   }
 }
 
@@ -100,11 +111,11 @@ type Facts = Awaited<ReturnType<typeof gatherFacts>>;
 
 /** Queries the source before streaming, so that everything it reports is in the snapshot. */
 async function gatherFacts(options: SaveSnapshotOptions, bounds: Bounds) {
-  const { source, wallTime, drawSuffix, withHashKv } = options;
+  const { source, wallTime, randomSuffix, withHashKv } = options;
   const takenAtMs = wallTime().getTime();
   const status = await source.status(bounds);
   const members = await source.members(bounds);
-  const id = makeSnapshotId({ takenAtMs, revision: status.revision, suffix: drawSuffix() });
+  const id = makeSnapshotId({ takenAtMs, revision: status.revision, suffix: randomSuffix() });
   options.onBegun?.({ id, revision: status.revision, takenAtMs });
   const hashKv = withHashKv ? await hashAt(status.revision, options, bounds) : null;
   return { id, takenAtMs, status, members, hashKv };
@@ -112,7 +123,7 @@ async function gatherFacts(options: SaveSnapshotOptions, bounds: Bounds) {
 
 async function hashAt(
   revision: number,
-  { source, onProgress, onHashMissed }: SaveSnapshotOptions,
+  { source, onProgress, onHashFailed }: SaveSnapshotOptions,
   bounds: Bounds,
 ): Promise<HashKv | null> {
   onProgress?.({ phase: 'hashing', doneBytes: 0, totalBytes: null });
@@ -120,12 +131,12 @@ async function hashAt(
     return await source.hashKv(revision, bounds);
   } catch (problem) {
     bounds.signal.throwIfAborted();
-    onHashMissed?.(problem);
+    onHashFailed?.(problem);
     return null;
   }
 }
 
-interface Work {
+interface UploadContext {
   readonly options: SaveSnapshotOptions;
   readonly bounds: Bounds;
   /** Cancels the snapshot with this reason. */
@@ -136,13 +147,17 @@ interface Work {
  * Uploads all files of a snapshot. Their order keeps a partial snapshot invisible: the file that
  * makes it visible comes last.
  */
-async function uploadAll(upload: Upload, facts: Facts, work: Work): Promise<SnapshotRecord> {
-  const { options, bounds } = work;
+async function uploadAll(
+  upload: Upload,
+  facts: Facts,
+  context: UploadContext,
+): Promise<SnapshotRecord> {
+  const { options, bounds } = context;
   const { id, takenAtMs, members, status } = facts;
   const { lineage } = options.describe;
-  const begun: Begun = { lineage, begunAt: utcSeconds(takenAtMs) };
-  await upload.create(uploadMarkerKey(id), jsonBody(begun), bounds);
-  const packed = await uploadData(upload, id, work);
+  const uploadMarker: UploadMarker = { lineage, begunAt: utcSeconds(takenAtMs) };
+  await upload.create(uploadMarkerKey(id), jsonBody(uploadMarker), bounds);
+  const packed = await uploadData(upload, id, context);
   const record = recordOf(facts, packed, options);
   await upload.create(recordKey(id), jsonBody(record), bounds);
   const voters = members.filter(({ learner }) => !learner).length;
@@ -155,20 +170,24 @@ async function uploadAll(upload: Upload, facts: Facts, work: Work): Promise<Snap
   return record;
 }
 
-async function uploadData(upload: Upload, id: string, work: Work): Promise<PackSummary> {
-  const { source, store, compression, key, onProgress } = work.options;
-  const { giveUp, bounds } = work;
+async function uploadData(
+  upload: Upload,
+  id: string,
+  context: UploadContext,
+): Promise<PackSummary> {
+  const { source, store, compression, key, onProgress } = context.options;
+  const { giveUp, bounds } = context;
   const { totalBytes, chunks } = await source.stream(bounds);
   const { place } = store.objects;
   const passed = withStallGuard(chunks, { source, place, giveUp, ...bounds });
-  const content = counted(passed, (doneBytes) =>
+  const content = withProgress(passed, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
   const packed = packSnapshot(content, { compression, key, contentBytes: totalBytes });
-  const sized = { ...bounds, expectedBytes: totalBytes };
-  const isCompared = await upload.create(dataKey(id), packed.stored, sized);
+  const createOptions = { ...bounds, expectedBytes: totalBytes };
+  const isVerified = await upload.create(dataKey(id), packed.stored, createOptions);
   const summary = packed.summary();
-  if (!isCompared) await readBack(id, summary, work);
+  if (!isVerified) await readBack(id, summary, context);
   return summary;
 }
 
@@ -176,19 +195,19 @@ async function uploadData(upload: Upload, id: string, work: Work): Promise<PackS
 async function readBack(
   id: string,
   { storedBytes, storedSha256 }: PackSummary,
-  work: Work,
+  context: UploadContext,
 ): Promise<void> {
-  const { store, onProgress } = work.options;
-  const passed = new PassingBytes();
-  const stored = counted(await store.objects.read(dataKey(id), work.bounds), (doneBytes) =>
+  const { store, onProgress } = context.options;
+  const passed = new ByteCounter();
+  const stored = withProgress(await store.objects.read(dataKey(id), context.bounds), (doneBytes) =>
     onProgress?.({ phase: 'checking', doneBytes, totalBytes: storedBytes }),
   );
-  for await (const _ of passed.of(stored)) work.bounds.signal.throwIfAborted();
+  for await (const _ of passed.of(stored)) context.bounds.signal.throwIfAborted();
   if (passed.count !== storedBytes) {
-    throw corrupt(`${storedBytes} bytes were written, but ${passed.count} were read back`);
+    throw corruptError(`${storedBytes} bytes were written, but ${passed.count} were read back`);
   }
   if (passed.sha256() !== storedSha256) {
-    throw corrupt(
+    throw corruptError(
       'the data read back from the backup store has a different SHA-256 from what was written',
     );
   }
@@ -234,7 +253,11 @@ function recordOf(
  * Gossip forgets a dead member's machine long before the member is removed, so fall back to the
  * previous snapshot.
  */
-function machineOf({ id, peerUrls }: Member, { machines }: SnapshotDescription, { newest }: Past) {
+function machineOf(
+  { id, peerUrls }: Member,
+  { machines }: SnapshotDescription,
+  { newest }: StoredLineageState,
+) {
   // If no node reports a machine, all members may have moved to other machines.
   if (machines === undefined) return {};
   const before = newest?.record.members.find((member) => member.id === id)?.machine;
@@ -270,14 +293,15 @@ class Upload {
    * be removed, everything stays: a snapshot that may be visible must be complete.
    */
   async undo(problem: unknown): Promise<void> {
-    if (this.#isAnothers(problem)) return;
-    const bounds = { signal: deadline(cleanUpMs) };
+    if (this.#belongsToOtherUpload(problem)) return;
+    const bounds = { signal: deadline(cleanupTimeoutMs) };
     for (const [place, key] of this.#attempted.entries()) {
       try {
         // The store may ignore the signal.
         await untilAborted(this.#objects.remove(key, bounds), bounds.signal);
       } catch (failure) {
-        for (const left of this.#attempted.slice(place)) this.#onLeftBehind?.(left, failure);
+        for (const leftoverKey of this.#attempted.slice(place))
+          this.#onLeftBehind?.(leftoverKey, failure);
         return;
       }
     }
@@ -286,7 +310,7 @@ class Upload {
   /**
    * Checks whether the directory belongs to another upload with the same time and random suffix.
    */
-  #isAnothers(problem: unknown): boolean {
+  #belongsToOtherUpload(problem: unknown): boolean {
     const [latest] = this.#attempted;
     return isAlreadyExistsError(problem) && latest === this.#uploadMarkerKey;
   }

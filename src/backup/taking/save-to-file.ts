@@ -1,13 +1,13 @@
 import { anySignal } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { ContentCheck } from '../formats/content-check.ts';
-import { corrupt } from '../formats/format-errors.ts';
+import { corruptError } from '../formats/format-errors.ts';
 import { packSnapshot } from '../formats/pack-snapshot.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import { Checksum } from '../store/checksum.ts';
-import { FileReread } from '../store/file-reread.ts';
+import { FileReadBack } from '../store/file-reread.ts';
 import { type StallGuardOptions, withStallGuard } from './end-hold-up.ts';
-import { counted, type OnProgress, type SnapshotSource } from './snapshot-source.ts';
+import { type OnProgress, type SnapshotSource, withProgress } from './snapshot-source.ts';
 
 export interface SaveToFileOptions {
   readonly source: SnapshotSource;
@@ -37,16 +37,16 @@ export interface SavedFile {
  * with `E2D_OUTPUT_FILE` if the file cannot be written.
  */
 export async function saveToFile(options: SaveToFileOptions): Promise<SavedFile> {
-  const ending = new AbortController();
-  const bounds = { signal: anySignal([options.signal, ending.signal]) };
-  const giveUp = ({ message }: E2dError) => ending.abort(tooSlow(message));
+  const controller = new AbortController();
+  const bounds = { signal: anySignal([options.signal, controller.signal]) };
+  const giveUp = ({ message }: E2dError) => controller.abort(slowDiskError(message));
   try {
     const status = await options.source.status(bounds);
     const file = await PrivateFile.create(options.path);
     try {
       const { checksum, ...written } = await write(file, options, { ...bounds, giveUp });
       await file.flush();
-      await compare(file, { ...written, checksum }, options);
+      await verifyReadBack(file, { ...written, checksum }, options);
       options.signal.throwIfAborted();
       await file.publish();
       const { revision, version: etcdVersion } = status;
@@ -54,11 +54,11 @@ export async function saveToFile(options: SaveToFileOptions): Promise<SavedFile>
     } finally {
       await file.discard();
     }
-  } catch (problem) {
+  } catch (error) {
     options.signal.throwIfAborted();
-    throw ending.signal.aborted ? ending.signal.reason : problem;
+    throw controller.signal.aborted ? controller.signal.reason : error;
   } finally {
-    ending.abort();
+    controller.abort();
   }
 }
 
@@ -73,8 +73,8 @@ async function write(
   bounds: Pick<StallGuardOptions, 'signal' | 'giveUp'>,
 ): Promise<Written> {
   const { totalBytes, chunks } = await source.stream(bounds);
-  const passed = withStallGuard(chunks, { source, place, ...bounds });
-  const content = counted(passed, (doneBytes) =>
+  const guarded = withStallGuard(chunks, { source, place, ...bounds });
+  const content = withProgress(guarded, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
   const checksum = new Checksum();
@@ -95,28 +95,28 @@ async function write(
   }
   const { contentBytes, contentSha256 } = check.finish();
   if (contentBytes !== totalBytes) {
-    throw corrupt(`received ${contentBytes} bytes instead of ${totalBytes}`);
+    throw corruptError(`received ${contentBytes} bytes instead of ${totalBytes}`);
   }
   return { sizeBytes: contentBytes, sha256: contentSha256, checksum };
 }
 
-async function compare(
+async function verifyReadBack(
   file: PrivateFile,
   { sizeBytes, checksum }: Written,
   { signal, onProgress }: SaveToFileOptions,
 ): Promise<void> {
   signal.throwIfAborted();
-  const found = await new FileReread(file.handle).toTheEnd((doneBytes) => {
+  const found = await new FileReadBack(file.handle).readToEnd((doneBytes) => {
     signal.throwIfAborted();
     onProgress?.({ phase: 'checking', doneBytes, totalBytes: sizeBytes });
   });
   if (found.sizeBytes !== sizeBytes || found.checksum !== checksum.finish()) {
-    throw corrupt('the data read back from the file differs from what was written');
+    throw corruptError('the data read back from the file differs from what was written');
   }
 }
 
-function tooSlow(sentence: string): E2dError {
-  return new E2dError(sentence, {
+function slowDiskError(errorMessage: string): E2dError {
+  return new E2dError(errorMessage, {
     code: 'E2D_OUTPUT_FILE',
     remedy: 'Check that disk, or save the file to another one.',
   });

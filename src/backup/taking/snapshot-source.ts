@@ -43,14 +43,14 @@ export interface SaveProgress {
 export type OnProgress = (progress: SaveProgress) => void;
 
 /** Passes `chunks` on, and calls `tell` with the number of bytes so far. */
-export async function* counted(
+export async function* withProgress(
   chunks: AsyncIterable<Uint8Array>,
-  tell: (doneBytes: number) => void,
+  onBytes: (doneBytes: number) => void,
 ): AsyncGenerator<Uint8Array> {
   let doneBytes = 0;
   for await (const chunk of chunks) {
     yield chunk;
     doneBytes += chunk.length;
-    tell(doneBytes);
+    onBytes(doneBytes);
   }
 }

@@ -14,23 +14,23 @@ export function bundleAfter(work: BundleWork, pem: string, rotation: Rotation): 
   const fingerprints = readCertificates(pem).map(({ fingerprint }) => fingerprint);
   if (trustOf(fingerprints, rotation) === 'neither') return pem;
   // A replayed old rotation request must not bring back a CA that was removed.
-  const isOldHere = fingerprints.includes(rotation.old.fingerprint);
-  if (!isOldHere && work !== 'drop-old') return pem;
+  const hasOldCa = fingerprints.includes(rotation.old.fingerprint);
+  if (!hasOldCa && work !== 'drop-old') return pem;
   const kept = {
     'trust-both': [rotation.old, rotation.new],
     'drop-old': [rotation.new],
     'drop-new': [rotation.old],
   }[work];
-  const gone = [rotation.old, rotation.new].filter((authority) => !kept.includes(authority));
+  const toRemove = [rotation.old, rotation.new].filter((ca) => !kept.includes(ca));
   const missing = kept.filter(({ fingerprint }) => !fingerprints.includes(fingerprint));
-  const without = gone.reduce((text, { fingerprint }) => removeFrom(text, fingerprint), pem);
-  return missing.reduce((text, { certificate }) => addTo(text, certificate), without);
+  const trimmed = toRemove.reduce((text, { fingerprint }) => removeFrom(text, fingerprint), pem);
+  return missing.reduce((text, { certificate }) => addTo(text, certificate), trimmed);
 }
 
-const block = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----\r?\n?/g;
+const certificateBlock = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----\r?\n?/g;
 
 function removeFrom(pem: string, fingerprint: string): string {
-  return pem.replaceAll(block, (one) =>
+  return pem.replaceAll(certificateBlock, (one) =>
     readCertificates(one)[0]?.fingerprint === fingerprint ? '' : one,
   );
 }

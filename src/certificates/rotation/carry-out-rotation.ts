@@ -1,5 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { nextMove, type RotationMove } from '../../../machines/certificates/next-move.ts';
+import {
+  nextRotationAction,
+  type RotationAction,
+} from '../../../machines/certificates/next-move.ts';
 import {
   isPastRotationAbort,
   isUnderWay,
@@ -18,7 +21,7 @@ import { isSignedByOldCa, signRotation } from '../../etcd/pki/warrant.ts';
 import type { Authority, KeyPair } from '../../pki/authority.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import { trustOf } from './read-progress.ts';
-import { progressOf, reportedParts } from './reported-parts.ts';
+import { progressOf, readMemberReports } from './reported-parts.ts';
 
 /** The state of a CA rotation: the register, and the members, which must all take part. */
 export interface RotationState extends RotationRegister {
@@ -53,19 +56,19 @@ export async function beginRotation(
   old: KeyPair,
   { endpoint, authority, now, bounds }: RotationOptions & { readonly authority: Authority },
 ): Promise<boolean> {
-  const moment = now();
-  const from = namedAuthority(old.certificate);
-  const to = namedAuthority(authority.certificate);
-  refuse([
-    ...authorityProblems(from, to, moment),
+  const currentTime = now();
+  const from = parseSingleCa(old.certificate);
+  const to = parseSingleCa(authority.certificate);
+  throwIfProblems([
+    ...caProblems(from, to, currentTime),
     ...memberProblems(state, { old: from, new: to }),
   ]);
-  const at = moment.toISOString();
-  const change = { id: randomUUID(), old: written(from), new: written(to) };
+  const at = currentTime.toISOString();
+  const change = { id: randomUUID(), old: toStoredCa(from), new: toStoredCa(to) };
   const rotation: Rotation = {
     ...change,
     phase: 'trust-both',
-    warrant: warranted(change, old.key),
+    warrant: signWithOldCa(change, old.key),
     beganAt: at,
     phaseBeganAt: at,
   };
@@ -78,19 +81,19 @@ export async function beginRotation(
  * changed concurrently, and must be read again. `held` means that the old CA may not be dropped
  * yet.
  */
-export async function moveOn(
+export async function advanceRotation(
   state: RotationState & { readonly rotation: Rotation },
   { endpoint, authority, mayDropOld, now, bounds }: RotationOptions,
-): Promise<RotationMove | { readonly kind: 'overtaken' | 'held' }> {
+): Promise<RotationAction | { readonly kind: 'overtaken' | 'held' }> {
   const { rotation, revision, members, reports } = state;
-  const moment = now();
-  const move = nextMove(rotation, reportedParts(state, moment));
+  const currentTime = now();
+  const move = nextRotationAction(rotation, readMemberReports(state, currentTime));
   if (move.kind === 'wait') return move;
   if (move.kind === 'reissue') {
     if (authority === null) return { kind: 'wait' };
     const trusted = rotation.old.certificate;
     const issued = move.certificates.map(({ fingerprint, certificate }) => {
-      const signed = authority.reissue(certificate, { trusted, now: moment });
+      const signed = authority.reissue(certificate, { trusted, now: currentTime });
       return [fingerprint, signed.certificate] as const;
     });
     // Writing the rotation again raises its revision, so a second operator cannot also succeed.
@@ -98,13 +101,15 @@ export async function moveOn(
     return (await changeRotation(endpoint, change, bounds)) ? move : { kind: 'overtaken' };
   }
   if (move.to === 'drop-old' && !mayDropOld) return { kind: 'held' };
-  const isEnd = !isUnderWay(move.to);
-  const present = new Set(members.map(({ id }) => id));
+  const isFinalPhase = !isUnderWay(move.to);
+  const memberIds = new Set(members.map(({ id }) => id));
   const change = {
     revision,
-    rotation: inPhase(rotation, move.to, moment),
-    clearReissued: isEnd,
-    forget: isEnd ? [...reports.keys()].filter((id) => !present.has(id)).slice(0, 100) : [],
+    rotation: withPhase(rotation, move.to, currentTime),
+    clearReissued: isFinalPhase,
+    forget: isFinalPhase
+      ? [...reports.keys()].filter((id) => !memberIds.has(id)).slice(0, 100)
+      : [],
   };
   return (await changeRotation(endpoint, change, bounds)) ? move : { kind: 'overtaken' };
 }
@@ -119,62 +124,62 @@ export async function abortRotation(
 ): Promise<boolean> {
   if (rotation?.phase === 'abort') return true;
   if (rotation?.phase !== 'trust-both') {
-    const why =
+    const reason =
       rotation === null || !isUnderWay(rotation.phase)
         ? 'No CA rotation is in progress.'
         : 'Cannot abort the CA rotation, because the new CA has already issued certificates. ' +
           'Complete it instead.';
-    refuse([why]);
+    throwIfProblems([reason]);
     return false;
   }
-  const beyond = progressOf({ ...view, rotation }, now())
+  const pastAbort = progressOf({ ...view, rotation }, now())
     .filter(({ standing }) => standing !== null && isPastRotationAbort(standing))
     .map(({ name }) => name);
-  if (beyond.length > 0) {
-    refuse([
+  if (pastAbort.length > 0) {
+    throwIfProblems([
       'Cannot abort the CA rotation, because some members already have certificates from the ' +
-        `new CA or trust only that CA (${beyond.join(', ')}). Complete it instead.`,
+        `new CA or trust only that CA (${pastAbort.join(', ')}). Complete it instead.`,
     ]);
   }
   return changeRotation(
     endpoint,
-    { revision, rotation: inPhase(rotation, 'abort', now()) },
+    { revision, rotation: withPhase(rotation, 'abort', now()) },
     bounds,
   );
 }
 
-function inPhase(rotation: Rotation, phase: RotationPhase, now: Date): Rotation {
+function withPhase(rotation: Rotation, phase: RotationPhase, now: Date): Rotation {
   return { ...rotation, phase, phaseBeganAt: now.toISOString() };
 }
 
-type Named = ReturnType<typeof readCertificates>[number];
+type CaCertificate = ReturnType<typeof readCertificates>[number];
 
-function namedAuthority(pem: string): Named {
+function parseSingleCa(pem: string): CaCertificate {
   const [certificate, ...more] = readCertificates(pem);
   if (certificate !== undefined && more.length === 0) return certificate;
   const held = more.length === 0 ? 'contains no certificate' : 'contains several certificates';
-  throw refusal(
+  throw rotationRefusedError(
     `The old CA file ${held}.`,
     'Pass a file that contains only the old CA with --old-ca-cert.',
   );
 }
 
-function written({ x509, fingerprint }: Named): Rotation['old'] {
+function toStoredCa({ x509, fingerprint }: CaCertificate): Rotation['old'] {
   return { certificate: x509.toString(), fingerprint };
 }
 
-function warranted(change: Pick<Rotation, 'id' | 'old' | 'new'>, key: string): string {
+function signWithOldCa(change: Pick<Rotation, 'id' | 'old' | 'new'>, key: string): string {
   const remedy = "Pass the old CA's private key (PEM) with --old-ca-key.";
   try {
     const warrant = signRotation(change, key);
     if (isSignedByOldCa({ ...change, warrant })) return warrant;
   } catch {
-    throw refusal('Cannot read the private key of the old CA.', remedy);
+    throw rotationRefusedError('Cannot read the private key of the old CA.', remedy);
   }
-  throw refusal('The private key does not match the old CA.', remedy);
+  throw rotationRefusedError('The private key does not match the old CA.', remedy);
 }
 
-function authorityProblems(from: Named, to: Named, now: Date): readonly string[] {
+function caProblems(from: CaCertificate, to: CaCertificate, now: Date): readonly string[] {
   if (from.fingerprint === to.fingerprint) return ['The new CA is the same as the old CA.'];
   const problems = [from, to]
     .filter(({ usages }) => !usages.ca)
@@ -197,30 +202,31 @@ function authorityProblems(from: Named, to: Named, now: Date): readonly string[]
  */
 function memberProblems(
   { members, reports }: RotationState,
-  rotation: { readonly old: Named; readonly new: Named },
+  rotation: { readonly old: CaCertificate; readonly new: CaCertificate },
 ): readonly string[] {
-  const silent = members.filter(({ id }) => !reports.has(id));
-  const problems = silent.map(
+  const unreported = members.filter(({ id }) => !reports.has(id));
+  const problems = unreported.map(
     ({ id, name }) =>
       `Member ${name === '' ? id : name} has not reported which CAs it trusts. Run this ` +
       'version of e2d there, with TLS.',
   );
-  const authorities = { old: written(rotation.old), new: written(rotation.new) };
-  const known = members.flatMap(({ id }) => reports.get(id)?.trusted ?? []);
-  const isTrusted = known.some(({ authorities: held }) =>
+  const authorities = { old: toStoredCa(rotation.old), new: toStoredCa(rotation.new) };
+  const trustedFiles = members.flatMap(({ id }) => reports.get(id)?.trusted ?? []);
+  const isTrusted = trustedFiles.some(({ authorities: held }) =>
     ['old', 'both'].includes(trustOf(held, authorities)),
   );
-  if (isTrusted || known.length === 0) return problems;
+  if (isTrusted || trustedFiles.length === 0) return problems;
   return [...problems, `No node trusts the old CA "${rotation.old.subject}".`];
 }
 
-function refuse(problems: readonly string[]): void {
-  if (problems.length > 0) throw refusal(problems.join(' '));
+function throwIfProblems(problems: readonly string[]): void {
+  if (problems.length > 0) throw rotationRefusedError(problems.join(' '));
 }
 
-function refusal(sentence: string, remedy?: string): E2dError {
-  return new E2dError(sentence, {
+function rotationRefusedError(message: string, remedy?: string): E2dError {
+  return new E2dError(message, {
     code: 'E2D_ROTATION_REFUSED',
-    remedy: remedy ?? 'Nothing was changed. See docs/security/ca-rotation.md for the prerequisites.',
+    remedy:
+      remedy ?? 'Nothing was changed. See docs/security/ca-rotation.md for the prerequisites.',
   });
 }

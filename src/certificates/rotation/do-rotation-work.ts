@@ -3,11 +3,14 @@ import { textOf } from '../../errors/e2d-error.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import type { NewFile } from '../../pki/certificate-files.ts';
 import { bundleAfter } from './bundle.ts';
-import { type TakeRequest, takeCertificates, type WorkDone } from './take-certificates.ts';
+import { type InstallRequest, installCertificates, type StepResult } from './take-certificates.ts';
 
 /** Applies a rotation step to the node's files, as far as possible. */
-export async function doRotationWork(work: RotationWork, request: TakeRequest): Promise<WorkDone> {
-  if (work === 'take-certificates') return takeCertificates(request);
+export async function applyRotationStep(
+  work: RotationWork,
+  request: InstallRequest,
+): Promise<StepResult> {
+  if (work === 'take-certificates') return installCertificates(request);
   const { files, rotation, access } = request;
   const changed: string[] = [];
   const problems: string[] = [];
@@ -19,14 +22,14 @@ export async function doRotationWork(work: RotationWork, request: TakeRequest): 
       if (content === before) continue;
       await access.replace([file]);
       changed.push(path);
-    } catch (problem) {
-      problems.push(byHand(work, path, { rotation, why: textOf(problem) }));
+    } catch (error) {
+      problems.push(manualStepMessage(work, path, { rotation, why: textOf(error) }));
     }
   }
   return { changed, problems };
 }
 
-function byHand(
+function manualStepMessage(
   work: Exclude<RotationWork, 'take-certificates'>,
   path: string,
   { rotation, why }: { readonly rotation: Rotation; readonly why: string },

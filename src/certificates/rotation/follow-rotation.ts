@@ -15,17 +15,17 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { Rotation, RotationReport } from '../../etcd/pki/rotation.ts';
 import {
-  readRotationOrders,
   readRotationReport,
+  readRotationRequest,
   writeRotationReport,
 } from '../../etcd/pki/rotation-register.ts';
 import type { Log } from '../../log/create-log.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
-import { doRotationWork } from './do-rotation-work.ts';
-import { disk, type FileAccess, factsOf, type NodeFiles } from './node-files.ts';
+import { applyRotationStep } from './do-rotation-work.ts';
+import { disk, type FileAccess, type NodeFiles, readCertificateFacts } from './node-files.ts';
 import { readProgress } from './read-progress.ts';
 
-export interface FollowParts {
+export interface RotationFollowerDeps {
   readonly files: NodeFiles;
   /** The local etcd. */
   readonly own: EtcdEndpoint;
@@ -43,10 +43,10 @@ export interface FollowParts {
   readonly access?: FileAccess;
 }
 
-type Orders = Awaited<ReturnType<typeof readRotationOrders>>;
+type RotationRequests = Awaited<ReturnType<typeof readRotationRequest>>;
 
-const idleMs = 10_000;
-const busyMs = 1_500;
+const idlePollMs = 10_000;
+const activePollMs = 1_500;
 const timeoutMs = 2_000;
 
 /**
@@ -55,19 +55,19 @@ const timeoutMs = 2_000;
  * is deleted. The chart decides when the work is done. The owner starts and stops this object.
  */
 export class RotationFollower {
-  readonly #parts: FollowParts;
+  readonly #parts: RotationFollowerDeps;
   readonly #stop = new AbortController();
   readonly #demand$ = new BehaviorSubject<RotationDemand>(null);
-  #before: Promise<void> = Promise.resolve();
-  #told: Omit<RotationReport, 'reportedAt'> | null = null;
-  #toldBy: MemberId | null = null;
+  #queue: Promise<void> = Promise.resolve();
+  #lastReport: Omit<RotationReport, 'reportedAt'> | null = null;
+  #reportedBy: MemberId | null = null;
   /** The `finished` field of this node's report. */
   #finished: RotationReport['finished'];
   #problems: readonly string[] = [];
-  #warned = '';
-  #isBackTold = false;
+  #lastWarning = '';
+  #hasWarnedRetiredCa = false;
 
-  constructor(parts: FollowParts) {
+  constructor(parts: RotationFollowerDeps) {
     this.#parts = parts;
   }
 
@@ -81,11 +81,11 @@ export class RotationFollower {
 
   /** Polls until `signal` aborts. */
   run(signal: AbortSignal): Promise<never> {
-    const look = async () => {
-      await this.#lookSafely(signal);
-      return this.#demand$.value === null ? idleMs : busyMs;
+    const pollOnce = async () => {
+      await this.#pollAndLogErrors(signal);
+      return this.#demand$.value === null ? idlePollMs : activePollMs;
     };
-    return pollUntilAborted(look, this.#parts.clock, signal);
+    return pollUntilAborted(pollOnce, this.#parts.clock, signal);
   }
 
   stop(): void {
@@ -94,19 +94,19 @@ export class RotationFollower {
 
   /** Polls once and reports to the cluster. Rejects with an `EtcdFault` if etcd is unavailable. */
   look(): Promise<void> {
-    return this.#alone(() => this.#look());
+    return this.#serialize(() => this.#poll());
   }
 
-  async #look(): Promise<void> {
-    const me = this.#parts.member();
-    if (me === null) return;
-    const report = await readRotationReport(this.#parts.own, me.id, this.#bounds());
-    if (me.id !== this.#toldBy) this.#finished = report?.finished;
+  async #poll(): Promise<void> {
+    const localMember = this.#parts.member();
+    if (localMember === null) return;
+    const report = await readRotationReport(this.#parts.own, localMember.id, this.#bounds());
+    if (localMember.id !== this.#reportedBy) this.#finished = report?.finished;
     // A client may have deleted the report, and a rotation needs one from every member.
-    if (report === null) this.#told = null;
-    const orders = await readRotationOrders(this.#parts.own, this.#bounds());
-    await this.#tell(me, orders.rotation);
-    this.#demand$.next(await this.#demand(orders));
+    if (report === null) this.#lastReport = null;
+    const requests = await readRotationRequest(this.#parts.own, this.#bounds());
+    await this.#report(localMember, requests.rotation);
+    this.#demand$.next(await this.#demand(requests));
   }
 
   /**
@@ -114,22 +114,22 @@ export class RotationFollower {
    * `E2D_ROTATION_OBSTRUCTED` if a file cannot be changed. The report includes that problem too.
    */
   follow(work: RotationWork): Promise<void> {
-    return this.#alone(() => this.#follow(work));
+    return this.#serialize(() => this.#follow(work));
   }
 
   async #follow(work: RotationWork): Promise<void> {
     const { files, clock, log, access = disk } = this.#parts;
-    const orders = await readRotationOrders(this.#parts.own, this.#bounds());
-    const demand = await this.#demand(orders);
-    if (orders.rotation !== null && demand?.work === work) {
-      const { rotation, reissued } = orders;
+    const requests = await readRotationRequest(this.#parts.own, this.#bounds());
+    const demand = await this.#demand(requests);
+    if (requests.rotation !== null && demand?.work === work) {
+      const { rotation, reissued } = requests;
       const request = { files, rotation, reissued, access, now: clock.wallTime() };
-      const { changed, problems } = await doRotationWork(work, request);
+      const { changed, problems } = await applyRotationStep(work, request);
       this.#problems = problems;
-      if (changed.length > 0) log.info({ files: changed }, sentences[work]);
+      if (changed.length > 0) log.info({ files: changed }, stepMessages[work]);
     }
     const problems = this.#problems;
-    await this.#look();
+    await this.#poll();
     if (problems.length === 0) return;
     throw new E2dError(`The CA rotation is blocked. ${problems.join(' ')}`, {
       code: 'E2D_ROTATION_OBSTRUCTED',
@@ -140,57 +140,62 @@ export class RotationFollower {
    * Serializes operations. A poll during the work could report, for a later phase, a state that the
    * work then changes.
    */
-  #alone(act: () => Promise<void>): Promise<void> {
-    const turn = this.#before.then(act);
-    this.#before = turn.catch(() => undefined);
-    return turn;
+  #serialize(operation: () => Promise<void>): Promise<void> {
+    const result = this.#queue.then(operation);
+    this.#queue = result.catch(() => undefined);
+    return result;
   }
 
-  async #demand({ rotation, reissued }: Orders): Promise<RotationDemand> {
+  async #demand({ rotation, reissued }: RotationRequests): Promise<RotationDemand> {
     if (rotation === null) return null;
     const { files, trustOfEtcd, access = disk } = this.#parts;
-    const { trusted, certificates } = await factsOf(files, access);
-    const mine = readProgress({ trusted, certificates, etcd: trustOfEtcd() }, rotation);
-    const isTakingDue = rotationWork(rotation.phase, mine) === 'take-certificates';
+    const { trusted, certificates } = await readCertificateFacts(files, access);
+    const ownProgress = readProgress({ trusted, certificates, etcd: trustOfEtcd() }, rotation);
+    const isInstallDue = rotationWork(rotation.phase, ownProgress) === 'take-certificates';
     const isReissued = ({ certificate }: (typeof certificates)[number]) =>
       readCertificates(certificate)
         .slice(0, 1)
         .some(({ fingerprint }) => reissued.has(fingerprint));
     const part = {
       hasFinished: this.#finished === rotation.id,
-      isReissued: isTakingDue && certificates.some(isReissued),
+      isReissued: isInstallDue && certificates.some(isReissued),
     };
-    const isBack = isDroppedCaBack(rotation.phase, mine, part);
-    if (isBack && !this.#isBackTold) this.#parts.log.warn(retiredCaWarning(rotation, files));
-    this.#isBackTold = isBack;
-    return rotationDemand(rotation.phase, mine, part);
+    const isRetiredCaBack = isDroppedCaBack(rotation.phase, ownProgress, part);
+    if (isRetiredCaBack && !this.#hasWarnedRetiredCa)
+      this.#parts.log.warn(retiredCaWarning(rotation, files));
+    this.#hasWarnedRetiredCa = isRetiredCaBack;
+    return rotationDemand(rotation.phase, ownProgress, part);
   }
 
-  async #tell(me: { id: MemberId; name: string }, rotation: Rotation | null): Promise<void> {
+  async #report(
+    localMember: { id: MemberId; name: string },
+    rotation: Rotation | null,
+  ): Promise<void> {
     const { own, files, trustOfEtcd, takeUp, clock, access = disk } = this.#parts;
-    const { problems: unread, ...facts } = await factsOf(files, access);
+    const { problems: readProblems, ...facts } = await readCertificateFacts(files, access);
     if (rotation === null) this.#problems = [];
     const isFinished =
       rotation !== null &&
       hasDroppedOutgoingCa(rotation.phase, readProgress({ ...facts, etcd: null }, rotation));
     const finished = isFinished ? rotation.id : this.#finished;
     const report = {
-      node: me.name,
+      node: localMember.name,
       rotation: rotation && { id: rotation.id, phase: rotation.phase },
       etcd: trustOfEtcd(),
       ...facts,
-      problems: [...unread, ...this.#problems],
+      problems: [...readProblems, ...this.#problems],
       ...(finished === undefined ? {} : { finished }),
     };
-    const isTold = me.id === this.#toldBy && isDeepStrictEqual(report, this.#told);
-    if (isTold) return;
+    const isReported =
+      localMember.id === this.#reportedBy && isDeepStrictEqual(report, this.#lastReport);
+    if (isReported) return;
     await takeUp();
     const reportedAt = clock.wallTime().toISOString();
-    const written = { report: { ...report, reportedAt }, bounds: this.#bounds() };
-    await writeRotationReport(own, me.id, written);
-    this.#told = report;
+    const writeRequest = { report: { ...report, reportedAt }, bounds: this.#bounds() };
+    await writeRotationReport(own, localMember.id, writeRequest);
+    this.#lastReport = report;
     this.#finished = finished;
-    this.#toldBy = me.id;
+    this.#reportedBy = localMember.id;
   }
 
   #bounds(): CallOptions {
@@ -201,30 +206,30 @@ export class RotationFollower {
    * Polls once and only logs a failure. The next poll retries, and the chart reports cluster
    * problems.
    */
-  async #lookSafely(signal: AbortSignal): Promise<void> {
+  async #pollAndLogErrors(signal: AbortSignal): Promise<void> {
     try {
       await this.look();
-      this.#warned = '';
-    } catch (problem) {
+      this.#lastWarning = '';
+    } catch (error) {
       if (signal.aborted || this.#demand$.value === null) return;
-      const said = textOf(problem);
-      if (said !== this.#warned) {
-        this.#parts.log.warn(`Cannot check the progress of the CA rotation: ${said}`);
+      const message = textOf(error);
+      if (message !== this.#lastWarning) {
+        this.#parts.log.warn(`Cannot check the progress of the CA rotation: ${message}`);
       }
-      this.#warned = said;
+      this.#lastWarning = message;
     }
   }
 }
 
 function retiredCaWarning({ phase, ...rotation }: Rotation, { trusted }: NodeFiles): string {
-  const gone = phase === 'done' ? rotation.old : rotation.new;
+  const retiredCa = phase === 'done' ? rotation.old : rotation.new;
   return (
-    `The retired CA ${gone.fingerprint} is back in ${trusted.join(' or ')}. Remove it, or ` +
+    `The retired CA ${retiredCa.fingerprint} is back in ${trusted.join(' or ')}. Remove it, or ` +
     'anyone with a certificate from that CA can connect.'
   );
 }
 
-const sentences: Readonly<Record<RotationWork, string>> = {
+const stepMessages: Readonly<Record<RotationWork, string>> = {
   'trust-both': 'CA rotation: these files now contain both CAs.',
   'take-certificates': 'CA rotation: installed these certificates from the new CA.',
   'drop-old': 'CA rotation: removed the old CA from these files.',

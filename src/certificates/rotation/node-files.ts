@@ -41,7 +41,7 @@ export const disk: FileAccess = {
 /**
  * Reads the CAs and certificates in the files. `problems` has a message for each unreadable file.
  */
-export async function factsOf(
+export async function readCertificateFacts(
   files: NodeFiles,
   { read }: Pick<FileAccess, 'read'>,
 ): Promise<Pick<NodeFacts, 'trusted' | 'certificates'> & { readonly problems: readonly string[] }> {
@@ -49,8 +49,8 @@ export async function factsOf(
   const certificatesIn = async (path: string) => {
     try {
       return readCertificates(await read(path));
-    } catch (problem) {
-      problems.push(`Cannot read ${path} (${textOf(problem)}). Fix the file.`);
+    } catch (error) {
+      problems.push(`Cannot read ${path} (${textOf(error)}). Fix the file.`);
       return [];
     }
   };

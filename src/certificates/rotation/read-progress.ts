@@ -1,16 +1,16 @@
 import type { Issuer, RotationProgress, Trust } from '../../../machines/certificates/progress.ts';
 import type { Rotation, RotationReport } from '../../etcd/pki/rotation.ts';
-import { leadsTo } from '../../pki/examine.ts';
+import { chainsTo } from '../../pki/examine.ts';
 
 /** The part of a node's report that shows its progress. */
 export type NodeFacts = Pick<RotationReport, 'trusted' | 'etcd' | 'certificates'>;
-type Authorities = Pick<Rotation, 'old' | 'new'>;
+type RotationCas = Pick<Rotation, 'old' | 'new'>;
 
 /**
  * Compares the CAs that a node trusts, and its certificates, with the old and the new CA.
  * @throws E2dError `E2D_BAD_CERTIFICATE`
  */
-export function readProgress(facts: NodeFacts, rotation: Authorities): RotationProgress {
+export function readProgress(facts: NodeFacts, rotation: RotationCas): RotationProgress {
   const { trusted, etcd, certificates } = facts;
   const trustIn = (fingerprints: readonly string[]) => trustOf(fingerprints, rotation);
   return {
@@ -22,7 +22,7 @@ export function readProgress(facts: NodeFacts, rotation: Authorities): RotationP
   };
 }
 
-export function trustOf(fingerprints: readonly string[], rotation: Authorities): Trust {
+export function trustOf(fingerprints: readonly string[], rotation: RotationCas): Trust {
   const isOld = fingerprints.includes(rotation.old.fingerprint);
   const isNew = fingerprints.includes(rotation.new.fingerprint);
   if (isOld) return isNew ? 'both' : 'old';
@@ -33,8 +33,8 @@ export function trustOf(fingerprints: readonly string[], rotation: Authorities):
  * Determines which CA issued a certificate. A new CA that reuses the old key also validates the old
  * CA's certificates.
  */
-export function issuerOf(certificate: string, rotation: Authorities): Issuer {
+export function issuerOf(certificate: string, rotation: RotationCas): Issuer {
   if (certificate === '') return 'unread';
-  if (leadsTo(certificate, rotation.new.certificate)) return 'new';
-  return leadsTo(certificate, rotation.old.certificate) ? 'old' : 'other';
+  if (chainsTo(certificate, rotation.new.certificate)) return 'new';
+  return chainsTo(certificate, rotation.old.certificate) ? 'old' : 'other';
 }

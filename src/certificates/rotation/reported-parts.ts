@@ -1,5 +1,5 @@
 import {
-  type ReportedPart,
+  type MemberRotationReport,
   reportedStep,
   type ToReissue,
 } from '../../../machines/certificates/next-move.ts';
@@ -7,7 +7,7 @@ import type { RotationProgress, RotationStep } from '../../../machines/certifica
 import type { Member, MemberId } from '../../../machines/facts.ts';
 import type { Rotation, RotationReport } from '../../etcd/pki/rotation.ts';
 import type { RotationRegister } from '../../etcd/pki/rotation-register.ts';
-import { examine, type Purpose } from '../../pki/examine.ts';
+import { checkCertificate, type Purpose } from '../../pki/examine.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import { hostOf } from '../../runtime/host-of.ts';
 import { readProgress } from './read-progress.ts';
@@ -18,8 +18,8 @@ export type RotationView = Pick<RotationRegister, 'reissued' | 'reports'> & {
 };
 
 /** Reads each member's reported progress in the rotation. */
-export function reportedParts(view: RotationView, now: Date): readonly ReportedPart[] {
-  return view.members.map((member) => readPart(member, view, now));
+export function readMemberReports(view: RotationView, now: Date): readonly MemberRotationReport[] {
+  return view.members.map((member) => readMemberReport(member, view, now));
 }
 
 /** One member's progress and problems in the current phase. */
@@ -34,10 +34,10 @@ export interface MemberProgress {
 
 export function progressOf(view: RotationView, now: Date): readonly MemberProgress[] {
   return view.members.map((member) => {
-    const part = readPart(member, view, now);
-    const { standing, problems } = part;
+    const memberReport = readMemberReport(member, view, now);
+    const { standing, problems } = memberReport;
     const name = nameOf(member);
-    const step = reportedStep(view.rotation, part);
+    const step = reportedStep(view.rotation, memberReport);
     return { memberId: member.id, name, step, standing, problems };
   });
 }
@@ -46,21 +46,25 @@ function nameOf({ name, id }: Member): string {
   return name === '' ? id : name;
 }
 
-function readPart(
+function readMemberReport(
   member: Member,
   view: RotationView,
   now: Date,
-): ReportedPart & Pick<MemberProgress, 'problems'> {
+): MemberRotationReport & Pick<MemberProgress, 'problems'> {
   const report = view.reports.get(member.id);
-  const unread = { reportedIn: null, standing: null, reissuable: [] } as const;
-  if (report === undefined) return { ...unread, problems: [] };
+  const noReport = { reportedIn: null, standing: null, reissuable: [] } as const;
+  if (report === undefined) return { ...noReport, problems: [] };
   let standing: RotationProgress;
   try {
     standing = readProgress(report, view.rotation);
   } catch {
-    return { ...unread, problems: [`Cannot parse the report from e2d on ${nameOf(member)}.`] };
+    return { ...noReport, problems: [`Cannot parse the report from e2d on ${nameOf(member)}.`] };
   }
-  const { reissuable, refused } = wantedBy(member, report, { ...view, standing, now });
+  const { reissuable, refused } = reissuableCertificates(member, report, {
+    ...view,
+    standing,
+    now,
+  });
   const problems = [...report.problems, ...refused];
   return { reportedIn: report.rotation, standing, reissuable, problems };
 }
@@ -69,30 +73,30 @@ function readPart(
  * Returns the member's certificates from the old CA that can be reissued, and a message for each
  * problem with those that cannot.
  */
-function wantedBy(
+function reissuableCertificates(
   member: Member,
   report: RotationReport,
   { rotation, reissued, standing, now }: RotationView & { standing: RotationProgress; now: Date },
 ): { readonly reissuable: readonly ToReissue[]; readonly refused: readonly string[] } {
-  const isTime = rotation.phase === 'reissue' || rotation.phase === 'drop-old';
+  const isReissuePhase = rotation.phase === 'reissue' || rotation.phase === 'drop-old';
   const isStarted = member.clientUrls.length > 0;
   const reissuable: ToReissue[] = [];
   const refused: string[] = [];
   for (const [index, { role, path, certificate }] of report.certificates.entries()) {
-    if (!isTime || !isStarted || standing.certificates[index] !== 'old') continue;
+    if (!isReissuePhase || !isStarted || standing.certificates[index] !== 'old') continue;
     const [leaf] = readCertificates(certificate);
     if (leaf === undefined || leaf.usages.ca || reissued.has(leaf.fingerprint)) continue;
-    const flaws = examine({
+    const certificateProblems = checkCertificate({
       certificate: { path, pem: certificate },
       authorities: { path: 'the old CA', pem: rotation.old.certificate },
-      ...useOf(role, member),
+      ...requiredUsageOf(role, member),
       now,
     });
     const { subject, fingerprint } = leaf;
-    if (flaws.length === 0) {
+    if (certificateProblems.length === 0) {
       reissuable.push({ member: member.name, role, subject, fingerprint, certificate });
     }
-    refused.push(...flaws.map(({ sentence, remedy }) => `${sentence} ${remedy}`));
+    refused.push(...certificateProblems.map(({ sentence, remedy }) => `${sentence} ${remedy}`));
   }
   return { reissuable, refused };
 }
@@ -101,7 +105,7 @@ function wantedBy(
  * Returns the purposes and hosts that a member's certificate must have, so that a member cannot get
  * another party's certificate reissued.
  */
-function useOf(
+function requiredUsageOf(
   role: RotationReport['certificates'][number]['role'],
   { clientUrls, peerUrls }: Member,
 ): { readonly purposes: readonly Purpose[]; readonly hosts: readonly string[] } {

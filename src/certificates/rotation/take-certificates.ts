@@ -8,7 +8,7 @@ import { type Certificate, readCertificates } from '../../pki/read-certificates.
 import type { FileAccess, NodeFiles } from './node-files.ts';
 import { issuerOf } from './read-progress.ts';
 
-export interface TakeRequest {
+export interface InstallRequest {
   readonly files: NodeFiles;
   readonly rotation: Rotation;
   readonly reissued: Reissued;
@@ -17,7 +17,7 @@ export interface TakeRequest {
 }
 
 /** The files that were changed, and a message for each one that could not be. */
-export interface WorkDone {
+export interface StepResult {
   readonly changed: readonly string[];
   readonly problems: readonly string[];
 }
@@ -26,32 +26,32 @@ export interface WorkDone {
  * Replaces this node's old certificates with all reissued ones that are available, in one batch.
  * Each must first pass a check that it has the same names and usages as before.
  */
-export async function takeCertificates(request: TakeRequest): Promise<WorkDone> {
+export async function installCertificates(request: InstallRequest): Promise<StepResult> {
   const { files, access } = request;
   const pairs = [...new Map(files.pairs.map((pair) => [pair.certFile, pair])).values()];
   const problems: string[] = [];
-  const taken: { path: string; content: string; kind: 'certificate' }[] = [];
+  const replacements: { path: string; content: string; kind: 'certificate' }[] = [];
   for (const pair of pairs) {
-    const found = await lookAt(pair, request).catch((cause) => textOf(cause));
+    const found = await findReplacement(pair, request).catch((cause) => textOf(cause));
     if (typeof found === 'string') problems.push(`${pair.certFile} was not replaced: ${found}.`);
     else if (found !== null) {
-      taken.push({ path: pair.certFile, content: found.content, kind: 'certificate' });
+      replacements.push({ path: pair.certFile, content: found.content, kind: 'certificate' });
     }
   }
-  const paths = taken.map(({ path }) => path);
-  if (taken.length === 0) return { changed: [], problems };
+  const paths = replacements.map(({ path }) => path);
+  if (replacements.length === 0) return { changed: [], problems };
   try {
-    await access.replace(taken);
+    await access.replace(replacements);
     return { changed: paths, problems };
-  } catch (problem) {
-    const failed = paths.map((path) => byHand(path, textOf(problem)));
+  } catch (error) {
+    const failed = paths.map((path) => manualInstallMessage(path, textOf(error)));
     return { changed: [], problems: [...problems, ...failed] };
   }
 }
 
-function byHand(path: string, why: string): string {
+function manualInstallMessage(path: string, reason: string): string {
   return (
-    `Cannot replace ${path} (${why.replace(/\.$/, '')}). Run "e2d pki rotate --status --json" ` +
+    `Cannot replace ${path} (${reason.replace(/\.$/, '')}). Run "e2d pki rotate --status --json" ` +
     'to get the certificate, and install it manually.'
   );
 }
@@ -60,9 +60,9 @@ function byHand(path: string, why: string): string {
  * Returns the replacement for a certificate, null if none is needed or available yet, or a string
  * with the reason if the reissued certificate is rejected.
  */
-async function lookAt(
+async function findReplacement(
   { certFile, keyFile }: KeyPairFiles,
-  { rotation, reissued, access, now }: TakeRequest,
+  { rotation, reissued, access, now }: InstallRequest,
 ): Promise<{ readonly content: string } | string | null> {
   const text = await access.read(certFile);
   const [before] = readCertificates(text);
@@ -74,8 +74,8 @@ async function lookAt(
   const [after, ...more] = readCertificates(content);
   if (after === undefined || more.length > 0) return 'the replacement is not a single certificate';
   if (issuerOf(content, rotation) !== 'new') return 'the replacement is not signed by the new CA';
-  const isOfKey = after.x509.checkPrivateKey(createPrivateKey(await access.read(keyFile)));
-  if (!isOfKey) return `the replacement does not match the key ${keyFile}`;
+  const matchesKey = after.x509.checkPrivateKey(createPrivateKey(await access.read(keyFile)));
+  if (!matchesKey) return `the replacement does not match the key ${keyFile}`;
   if (!hasSameNamesAndUsages(before, after)) return 'the replacement has different names or usages';
   const isCurrent =
     after.notAfter > now && after.notBefore.getTime() <= now.getTime() + clockSkewMs;
@@ -83,7 +83,7 @@ async function lookAt(
 }
 
 function hasSameNamesAndUsages(before: Certificate, after: Certificate): boolean {
-  const said = ({ subject, x509, usages }: Certificate) =>
+  const identityOf = ({ subject, x509, usages }: Certificate) =>
     JSON.stringify([subject, x509.subjectAltName ?? '', x509.keyUsage ?? null, usages]);
-  return said(before) === said(after);
+  return identityOf(before) === identityOf(after);
 }

@@ -1,5 +1,5 @@
 import { endpointTls } from '../../certificates/tls.ts';
-import { thisMachine } from '../../config/host-environment.ts';
+import { realHostEnvironment } from '../../config/host-environment.ts';
 import { sanitizeLines } from '../../errors/shown.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
@@ -28,7 +28,7 @@ import {
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   return untilStopped(invocation.command, async (signal) => {
-    const plan = await planAdoption(invocation, thisMachine(), signal);
+    const plan = await planAdoption(invocation, realHostEnvironment(), signal);
     const { terminal } = invocation;
     const { unit, isOurs } = plan;
     if (isOurs || (await askLocalStatus(plan.config.stateDir)) !== null) {
@@ -66,7 +66,7 @@ function clientUrlOf({ flags }: FoundEtcd): string {
   return flags.get('advertise-client-urls')?.split(',')[0] ?? 'http://localhost:2379';
 }
 
-interface Adopting {
+interface AdoptionContext {
   readonly own: EtcdEndpoint;
   /** The same member after e2d has restarted it, possibly at another address. */
   readonly restarted: EtcdEndpoint;
@@ -79,7 +79,7 @@ interface Adopting {
 
 async function adopt(
   plan: AdoptionPlan,
-  { own, restarted, seen, look, signal }: Adopting,
+  { own, restarted, seen, look, signal }: AdoptionContext,
 ): Promise<void> {
   const { unit, isKept, config } = plan;
   if (isKept) {
@@ -90,14 +90,14 @@ async function adopt(
     return;
   }
   const name = config.name ?? '';
-  const turn = seen === null ? null : await takeTurn({ own, name, look }, signal);
+  const lock = seen === null ? null : await takeTurn({ own, name, look }, signal);
   await prepareAdoption(plan, signal).catch(async (problem) => {
-    await turn?.giveBack(own);
+    await lock?.giveBack(own);
     throw problem;
   });
   await uninterrupted(signal, async (waiting) => {
     await disableSupervisor(plan);
     if (unit !== null) await startService({ ...plan, unit }, waiting);
-    await turn?.giveBack(restarted);
+    await lock?.giveBack(restarted);
   });
 }

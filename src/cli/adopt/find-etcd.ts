@@ -29,29 +29,31 @@ const pathFlags = [
  * Finds the etcd to adopt: the one that uses `dataDir`, running or not, or else the only one
  * running here. Returns null if none runs and no `dataDir` is given. Throws `E2D_ADOPT_REFUSED`.
  */
-export async function findEtcdHere(dataDir: string | null): Promise<FoundEtcd | null> {
-  const looks = await Promise.allSettled((await allPids()).map(runningEtcd));
-  const running = looks.flatMap((look) => (look.status === 'fulfilled' ? (look.value ?? []) : []));
+export async function findLocalEtcd(dataDir: string | null): Promise<FoundEtcd | null> {
+  const results = await Promise.allSettled((await allPids()).map(runningEtcd));
+  const running = results.flatMap((result) =>
+    result.status === 'fulfilled' ? (result.value ?? []) : [],
+  );
   // A failure to inspect a process matters only if the wanted etcd is not found.
-  const failed = looks.find((look) => look.status === 'rejected');
+  const failed = results.find((result) => result.status === 'rejected');
   if (dataDir !== null) {
-    const folder = await memberDirectoryIn(dataDir);
-    const found = running.find((one) => one.dataDir === folder);
-    return found ?? stoppedEtcd(folder, failed?.reason);
+    const directory = await memberDirectoryIn(dataDir);
+    const found = running.find((one) => one.dataDir === directory);
+    return found ?? stoppedEtcd(directory, failed?.reason);
   }
   const [found = null, ...others] = running;
   if (found === null && failed !== undefined) throw failed.reason;
   if (others.length === 0) return found;
-  const places = joinWithAnd(running.map((one) => one.dataDir));
+  const dataDirs = joinWithAnd(running.map((one) => one.dataDir));
   throw refused(
-    `several etcd processes run on this machine, with data in ${places}`,
+    `several etcd processes run on this machine, with data in ${dataDirs}`,
     'Choose one with --data-dir.',
   );
 }
 
 async function runningEtcd(pid: number): Promise<FoundEtcd | null> {
-  const [program = ''] = (await readCommandLine(pid)) ?? [];
-  if (basename(program) !== 'etcd') return null;
+  const [binary = ''] = (await readCommandLine(pid)) ?? [];
+  if (basename(binary) !== 'etcd') return null;
   const started = await readStartedFlags(pid);
   if (started === null) return null;
   const flags = new Map(started);
@@ -64,15 +66,15 @@ async function runningEtcd(pid: number): Promise<FoundEtcd | null> {
 
 /** Translates a path of a process, which may run in a container, to the path on the host. */
 async function hostPathOf(pid: number, path: string): Promise<string> {
-  const there = resolve((await readProcessLink(pid, 'cwd')) ?? '/', path);
-  const wanted = await stat(`/proc/${pid}/root${there}`).catch(() => null);
+  const processPath = resolve((await readProcessLink(pid, 'cwd')) ?? '/', path);
+  const wanted = await stat(`/proc/${pid}/root${processPath}`).catch(() => null);
   // etcd-manager mounts the host's file system at /rootfs.
-  for (const here of [there, there.replace(/^\/rootfs(?=\/)/, '')]) {
-    const found = await stat(here).catch(() => null);
-    if (found !== null && found.ino === wanted?.ino && found.dev === wanted.dev) return here;
+  for (const hostPath of [processPath, processPath.replace(/^\/rootfs(?=\/)/, '')]) {
+    const found = await stat(hostPath).catch(() => null);
+    if (found !== null && found.ino === wanted?.ino && found.dev === wanted.dev) return hostPath;
   }
   throw refused(
-    `it runs in a container, and its path ${there} is a different path on the host`,
+    `it runs in a container, and its path ${processPath} is a different path on the host`,
     'Stop that container permanently, then pass the host path of its data directory with ' +
       '--data-dir.',
   );
@@ -85,8 +87,8 @@ async function hostPathOf(pid: number, path: string): Promise<string> {
 async function memberDirectoryIn(dataDir: string): Promise<string> {
   const tokens = await readdir(join(dataDir, 'data')).catch(() => []);
   const [token, ...others] = tokens;
-  const isManagers = (await stat(join(dataDir, 'state')).catch(() => null)) !== null;
-  if (!isManagers || token === undefined) return dataDir;
+  const isEtcdManagerDir = (await stat(join(dataDir, 'state')).catch(() => null)) !== null;
+  if (!isEtcdManagerDir || token === undefined) return dataDir;
   if (others.length === 0) return join(dataDir, 'data', token);
   throw refused(
     `${dataDir}/data holds etcd-manager data for ${tokens.length} clusters`,
@@ -99,7 +101,7 @@ async function memberDirectoryIn(dataDir: string): Promise<string> {
  * running after all. `problem` may explain why that process was not recognised.
  */
 async function stoppedEtcd(dataDir: string, problem: unknown): Promise<FoundEtcd> {
-  const { own } = await clusterInData(dataDir);
+  const { own } = await readClusterFromData(dataDir);
   if (await isLocked(join(dataDir, 'member', 'snap', 'db'))) {
     const why = problem === undefined ? '' : ` (${textOf(problem).replace(/\.$/, '')})`;
     throw refused(
@@ -107,8 +109,8 @@ async function stoppedEtcd(dataDir: string, problem: unknown): Promise<FoundEtcd
       'Stop that etcd, disable whatever starts it, and run this command again.',
     );
   }
-  const secured = await managersCertificates(dataDir);
-  const flags = new Map([['name', own.name], ['data-dir', dataDir], ...secured]);
+  const tlsFlags = await etcdManagerTlsFlags(dataDir);
+  const flags = new Map([['name', own.name], ['data-dir', dataDir], ...tlsFlags]);
   return { pid: null, flags, dataDir };
 }
 
@@ -121,7 +123,7 @@ async function isLocked(path: string): Promise<boolean> {
 }
 
 /** Reads the member list from one member's data. Throws `E2D_ADOPT_REFUSED`. */
-export async function clusterInData(dataDir: string): Promise<OwnCluster> {
+export async function readClusterFromData(dataDir: string): Promise<OwnCluster> {
   const { data } = await inspectDataDir(dataDir);
   const database = join(dataDir, 'member', 'snap', 'db');
   const members = await readDatabaseMembers(database).catch(() => []);
@@ -136,16 +138,16 @@ export async function clusterInData(dataDir: string): Promise<OwnCluster> {
 }
 
 /** Returns the TLS flags for the certificates that etcd-manager issued for this data, if any. */
-async function managersCertificates(dataDir: string): Promise<readonly [string, string][]> {
-  const folder = join(dataDir, '../../pki', basename(dataDir));
-  if ((await stat(join(folder, 'peers/me.crt')).catch(() => null)) === null) return [];
+async function etcdManagerTlsFlags(dataDir: string): Promise<readonly [string, string][]> {
+  const directory = join(dataDir, '../../pki', basename(dataDir));
+  if ((await stat(join(directory, 'peers/me.crt')).catch(() => null)) === null) return [];
   return [
-    ['cert-file', join(folder, 'clients/server.crt')],
-    ['key-file', join(folder, 'clients/server.key')],
-    ['trusted-ca-file', join(folder, 'clients/ca.crt')],
+    ['cert-file', join(directory, 'clients/server.crt')],
+    ['key-file', join(directory, 'clients/server.key')],
+    ['trusted-ca-file', join(directory, 'clients/ca.crt')],
     ['client-cert-auth', 'true'],
-    ['peer-cert-file', join(folder, 'peers/me.crt')],
-    ['peer-key-file', join(folder, 'peers/me.key')],
-    ['peer-trusted-ca-file', join(folder, 'peers/ca.crt')],
+    ['peer-cert-file', join(directory, 'peers/me.crt')],
+    ['peer-key-file', join(directory, 'peers/me.key')],
+    ['peer-trusted-ca-file', join(directory, 'peers/ca.crt')],
   ];
 }

@@ -5,7 +5,7 @@ import { isLoopbackPeerUrl, memberName } from '../../../machines/quorum.ts';
 import { hostPort, isUnspecified } from '../../config/address.ts';
 import type { OptionName } from '../../config/options.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { shellWord } from '../../errors/shown.ts';
+import { shellQuote } from '../../errors/shown.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
 import type { StartedFlags } from '../../etcd/process/started-flags.ts';
 import { hostOf } from '../../runtime/host-of.ts';
@@ -46,8 +46,8 @@ export function nodeOptions(flags: StartedFlags, cluster: OwnCluster): NodeOptio
     // Damaged data may lack the client URL. The config file or the default then applies.
     ...(clientUrl === undefined
       ? {}
-      : { 'client-addr': listener(clientUrl, flags.get('listen-client-urls'), host) }),
-    'peer-addr': listener(own.peerUrls[0] ?? '', flags.get('listen-peer-urls'), host),
+      : { 'client-addr': listenAddress(clientUrl, flags.get('listen-client-urls'), host) }),
+    'peer-addr': listenAddress(own.peerUrls[0] ?? '', flags.get('listen-peer-urls'), host),
     'required-cluster-size': String(size),
     ...(size === 1
       ? {}
@@ -58,18 +58,19 @@ export function nodeOptions(flags: StartedFlags, cluster: OwnCluster): NodeOptio
 }
 
 /** Derives the value of `--client-addr` or `--peer-addr` from an advertised URL. */
-function listener(advertised: string, listens = '', host: string): string {
+function listenAddress(advertised: string, listens = '', host: string): string {
   const url = new URL(advertised);
   const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
-  const told = hostOf(advertised);
+  const advertisedHost = hostOf(advertised);
   // An address that only works on this machine is replaced with the host of the peer URL.
-  if (told !== host && !isLoopbackPeerUrl(advertised)) return hostPort(told, port);
-  const everywhere = listens
+  if (advertisedHost !== host && !isLoopbackPeerUrl(advertised))
+    return hostPort(advertisedHost, port);
+  const wildcardHost = listens
     .split(',')
     .filter((url) => URL.canParse(url))
     .map(hostOf)
     .find(isUnspecified);
-  return everywhere === undefined ? `:${port}` : hostPort(everywhere, port);
+  return wildcardHost === undefined ? `:${port}` : hostPort(wildcardHost, port);
 }
 
 function tlsOptions(flags: StartedFlags): NodeOptions {
@@ -82,14 +83,15 @@ function tlsOptions(flags: StartedFlags): NodeOptions {
     'peer-key': flags.get('peer-key-file'),
   };
   if (files['server-cert'] === undefined) return {};
-  const isOneAuthority = files['ca-cert'] === files['peer-ca-cert'];
+  const isSingleCa = files['ca-cert'] === files['peer-ca-cert'];
   // etcd's own gateway also uses the server certificate as its client certificate.
   const client = { 'client-cert': files['server-cert'], 'client-key': files['server-key'] };
-  const asksClients = flags.get('client-cert-auth') === 'true' || files['ca-cert'] !== undefined;
+  const requiresClientCerts =
+    flags.get('client-cert-auth') === 'true' || files['ca-cert'] !== undefined;
   const all = {
     ...files,
-    ...(isOneAuthority ? { 'peer-ca-cert': undefined } : client),
-    'client-cert-auth': asksClients ? undefined : 'false',
+    ...(isSingleCa ? { 'peer-ca-cert': undefined } : client),
+    'client-cert-auth': requiresClientCerts ? undefined : 'false',
   };
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
 }
@@ -102,7 +104,7 @@ function extraFlags(flags: StartedFlags): readonly string[] {
       .filter(([flag, value]) => flag !== 'enable-v2' || value === 'true')
       .map(([flag, value]) => `--${flag}=${value}`)
       .filter((argument) => extraArgumentProblems([argument]).length === 0)
-      .map((argument) => (/\s/.test(argument) ? shellWord(argument) : argument))
+      .map((argument) => (/\s/.test(argument) ? shellQuote(argument) : argument))
   );
 }
 
@@ -123,9 +125,9 @@ function refuseUnsupportedFlags(flags: StartedFlags): void {
       'First give all members certificates from one CA. See "e2d pki init".',
     );
   }
-  const sides = [flags.has('cert-file'), flags.has('peer-cert-file')];
-  if (sides[0] !== sides[1]) {
-    const [open, secured] = sides[0] ? ['peers', 'clients'] : ['clients', 'peers'];
+  const usesTls = [flags.has('cert-file'), flags.has('peer-cert-file')];
+  if (usesTls[0] !== usesTls[1]) {
+    const [open, secured] = usesTls[0] ? ['peers', 'clients'] : ['clients', 'peers'];
     throw refused(
       `it uses TLS for ${secured} but plain HTTP for ${open}, and e2d requires TLS for both or ` +
         'neither',
@@ -136,26 +138,26 @@ function refuseUnsupportedFlags(flags: StartedFlags): void {
 
 function refuseUnsupportedMembers({ own, members }: OwnCluster): void {
   if (members.length === 1) return;
-  const hidden = members.find(({ peerUrls }) => peerUrls.every(isLoopbackPeerUrl));
-  if (hidden !== undefined) {
+  const loopbackMember = members.find(({ peerUrls }) => peerUrls.every(isLoopbackPeerUrl));
+  if (loopbackMember !== undefined) {
     throw refused(
-      `the peer URL of member ${memberName(hidden)}, ${hidden.peerUrls.join()}, is unreachable ` +
+      `the peer URL of member ${memberName(loopbackMember)}, ${loopbackMember.peerUrls.join()}, is unreachable ` +
         'from other machines',
-      `Set a reachable peer URL: etcdctl member update ${hidden.id} --peer-urls=...`,
+      `Set a reachable peer URL: etcdctl member update ${loopbackMember.id} --peer-urls=...`,
     );
   }
-  const alike = members
+  const sameNameUrls = members
     .filter(({ name }) => name === own.name)
     .map(({ peerUrls }) => peerUrls[0] ?? '');
-  if (alike.length === 1) return;
+  if (sameNameUrls.length === 1) return;
   throw refused(
-    `the members at ${joinWithAnd(alike)} have the same name, "${own.name}"`,
+    `the members at ${joinWithAnd(sameNameUrls)} have the same name, "${own.name}"`,
     'Restart them one at a time, each with a unique --name. Their data and membership are kept.',
   );
 }
 
 /** Throws `E2D_ADOPT_REFUSED` if the member uses TLS, because e2d would turn it off. */
-export function refuseSecured({ own }: Pick<OwnCluster, 'own'>): void {
+export function refuseUnknownTls({ own }: Pick<OwnCluster, 'own'>): void {
   if (![...own.peerUrls, ...own.clientUrls].some((url) => url.startsWith('https:'))) return;
   throw refused(
     'it uses TLS, and its certificate files cannot be determined',

@@ -1,9 +1,9 @@
 import { chmod, chown, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
-import { openFindings } from '../../config/given.ts';
+import { createFindings } from '../../config/given.ts';
 import type { HostEnvironment } from '../../config/host-environment.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
-import { chooseFile, ownFile } from '../../config/own-file.ts';
+import { chooseConfigFile, defaultConfigFile } from '../../config/own-file.ts';
 import { fromVariables } from '../../config/variables.ts';
 import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import type { Credentials } from '../../etcd/process/proc.ts';
@@ -18,20 +18,20 @@ const hiddenDirectories = ['/root', '/home', '/run/user', '/tmp', '/var/tmp'];
  * Throws `E2D_ADOPT_REFUSED` if one of the node's paths is hidden from its service. The service
  * would otherwise conclude that the data is lost.
  */
-export async function refuseHidden({
+export async function refuseHiddenPaths({
   dataDir,
   tls,
   caKeyFile,
 }: Pick<NodeConfig, 'dataDir' | 'tls' | 'caKeyFile'>): Promise<void> {
   const pairs = tls === null ? [] : [tls.server, tls.peer, tls.client];
-  const authorities = [tls?.caCertFile, tls?.peerCaCertFile, caKeyFile].flatMap((one) => one ?? []);
+  const caFiles = [tls?.caCertFile, tls?.peerCaCertFile, caKeyFile].flatMap((one) => one ?? []);
   const files = pairs.flatMap(({ certFile, keyFile }) => [certFile, keyFile]);
-  for (const path of [dataDir, ...authorities, ...files]) {
-    const place = await realpath(path).catch(() => path);
-    const folder = hiddenDirectories.find((one) => place.startsWith(`${one}/`));
-    if (folder === undefined) continue;
+  for (const path of [dataDir, ...caFiles, ...files]) {
+    const realPath = await realpath(path).catch(() => path);
+    const directory = hiddenDirectories.find((one) => realPath.startsWith(`${one}/`));
+    if (directory === undefined) continue;
     throw refused(
-      `it uses ${path}, and the e2d service has no access to ${folder}`,
+      `it uses ${path}, and the e2d service has no access to ${directory}`,
       "Move it under /var/lib or /etc and update etcd's flags first.",
     );
   }
@@ -42,17 +42,17 @@ export function configFileOf(
   { flags }: Pick<Invocation, 'flags'>,
   { env, cwd }: Pick<HostEnvironment, 'env' | 'cwd'>,
 ): string {
-  const findings = openFindings();
+  const findings = createFindings();
   const variables = fromVariables(env, findings);
-  const chosen = chooseFile({ flags: flags.given, variables }, findings);
-  return resolve(cwd, chosen?.path ?? ownFile);
+  const chosen = chooseConfigFile({ flags: flags.given, variables }, findings);
+  return resolve(cwd, chosen?.path ?? defaultConfigFile);
 }
 
 /** Returns the systemd unit that runs e2d with this config file, or null if there is none. */
 export async function serviceOf(file: string, signal: AbortSignal): Promise<string | null> {
   if (!hasSystemd()) return null;
   const [, cluster] = /^\/etc\/e2d\/(.+)\.yaml$/.exec(file) ?? [];
-  if (file !== ownFile && cluster === undefined) return null;
+  if (file !== defaultConfigFile && cluster === undefined) return null;
   const unit = cluster === undefined ? 'e2d.service' : `e2d@${cluster}.service`;
   return (await propertyOf(unit, 'LoadState', signal)) === 'loaded' ? unit : null;
 }
@@ -95,9 +95,9 @@ export async function setUpService(
 ): Promise<void> {
   // Only one group can read the directory that holds the config files of several clusters.
   const { gid } = await stat(dirname(file));
-  const folder = `/etc/systemd/system/${unit}.d`;
-  await mkdir(folder, { recursive: true, mode: 0o755 });
-  const path = `${folder}/adopted.conf`;
+  const directory = `/etc/systemd/system/${unit}.d`;
+  await mkdir(directory, { recursive: true, mode: 0o755 });
+  const path = `${directory}/adopted.conf`;
   const groups = [...new Set([...owner.groups, gid])].filter((one) => one !== 0);
   await writeFileAtomically(path, serviceDropIn(config, { ...owner, groups }));
   await chmod(path, 0o644);

@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { fromFile } from '../../config/config-file.ts';
-import { openFindings } from '../../config/given.ts';
+import { createFindings } from '../../config/given.ts';
 import type { HostEnvironment } from '../../config/host-environment.ts';
 import { loadConfig } from '../../config/load-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
@@ -23,19 +23,25 @@ import { nullIfMissing } from '../../files/missing.ts';
 import { outdatedFlags } from '../../tls-migration/outdated-flags.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
-import { clusterInData, type FoundEtcd, findEtcdHere } from './find-etcd.ts';
+import { type FoundEtcd, findLocalEtcd, readClusterFromData } from './find-etcd.ts';
 import {
   defaultCaKeyPath,
   type NodeOptions,
   nodeOptions,
   refused,
-  refuseSecured,
+  refuseUnknownTls,
 } from './node-options.ts';
 import { withOptions } from './options-text.ts';
-import { configFileOf, isActive, refuseHidden, restartCommand, serviceOf } from './own-service.ts';
 import {
+  configFileOf,
+  isActive,
+  refuseHiddenPaths,
+  restartCommand,
+  serviceOf,
+} from './own-service.ts';
+import {
+  findDormantUnit,
   findSupervisor,
-  findWaitingUnit,
   refuseDependents,
   type Supervisor,
 } from './supervisor.ts';
@@ -69,7 +75,7 @@ export async function planAdoption(
   signal: AbortSignal,
 ): Promise<AdoptionPlan> {
   const { file, before, known, named } = await readSelectedConfigFile(invocation, environment);
-  const found = await findEtcdHere(named);
+  const found = await findLocalEtcd(named);
   if (found === null) {
     throw refused('no etcd is running on this machine', 'Pass its data directory with --data-dir.');
   }
@@ -81,7 +87,7 @@ export async function planAdoption(
     );
   }
   const unit = await serviceOf(file, signal);
-  const cluster = await clusterInData(dataDir);
+  const cluster = await readClusterFromData(dataDir);
   const options = {
     ...nodeOptions(found.flags, cluster),
     ...(await caKeyOption(found)),
@@ -89,18 +95,18 @@ export async function planAdoption(
     ...givenOptions(invocation, environment),
   };
   const text = withOptions(before, options, restartCommand(file, unit));
-  const config = await configIn(file, text, environment);
+  const config = await parseConfigText(file, text, environment);
   if (config.observes) {
     throw refused(
       `${file} configures observe mode`,
       'Remove "observe" and "state-dir" from that file first.',
     );
   }
-  if (config.tls === null) refuseSecured(cluster);
+  if (config.tls === null) refuseUnknownTls(cluster);
   const isOurs = known !== null && (await isActive(unit, signal));
-  if (unit !== null && !isOurs) await refuseHidden(config);
+  if (unit !== null && !isOurs) await refuseHiddenPaths(config);
   const supervisor = await supervisorOf(invocation, found, signal);
-  const waiting = supervisor.kind === 'nobody' ? await findWaitingUnit(dataDir, signal) : null;
+  const waiting = supervisor.kind === 'nobody' ? await findDormantUnit(dataDir, signal) : null;
   const disabled = supervisor.kind === 'unit' ? supervisor.name : waiting;
   if (disabled !== null) await refuseDependents(disabled, signal);
   return {
@@ -114,7 +120,7 @@ export async function planAdoption(
     waiting,
     isOurs,
     owner: await ownerOf(found),
-    isKept: pid !== null && supervisor.kind === 'nobody' && (await fits(pid, config)),
+    isKept: pid !== null && supervisor.kind === 'nobody' && (await matchesConfig(pid, config)),
   };
 }
 
@@ -143,39 +149,41 @@ async function readSelectedConfigFile(
   { command, flags }: Invocation,
   { env, cwd }: HostEnvironment,
 ): Promise<SelectedConfigFile> {
-  const findings = openFindings();
+  const findings = createFindings();
   const variables = fromVariables(env, findings);
   const file = configFileOf({ flags }, { env, cwd });
   const before = await readFile(file, 'utf8').catch(nullIfMissing);
   const given = [...flags.given, ...variables].find(({ option }) => option === 'data-dir')?.text;
-  const ofFile = openFindings();
-  const written = before === null ? [] : fromFile(file, before, ofFile);
-  if (ofFile.problems.length > 0) throw badConfig(ofFile, helpOf(command));
-  const told = written.find(({ option }) => option === 'data-dir')?.text;
-  const hasData = told !== undefined && (await inspectDataDir(told)).data.kind === 'readable';
-  const known = hasData ? told : null;
+  const fileFindings = createFindings();
+  const written = before === null ? [] : fromFile(file, before, fileFindings);
+  if (fileFindings.problems.length > 0) throw badConfig(fileFindings, helpOf(command));
+  const configuredDataDir = written.find(({ option }) => option === 'data-dir')?.text;
+  const hasData =
+    configuredDataDir !== undefined &&
+    (await inspectDataDir(configuredDataDir)).data.kind === 'readable';
+  const known = hasData ? configuredDataDir : null;
   // An interrupted adoption continues with the same data directory.
   return { file, before, known, named: given === undefined ? known : resolve(cwd, given) };
 }
 
 /** Returns the node options that were passed on the command line. */
 function givenOptions({ flags }: Invocation, { cwd }: HostEnvironment): NodeOptions {
-  const ofNode = flags.given.filter(
+  const nodeFlags = flags.given.filter(
     ({ option }) =>
       findOption(option) === option && ![...nodeSelectorOptions, 'verbose'].includes(option),
   );
   // Paths must be absolute, because the service has another working directory.
   const isPath = (option: string) => optionOf(option as OptionName).kind.completes !== undefined;
   return Object.fromEntries(
-    ofNode.map(({ option, text }) => [option, isPath(option) ? resolve(cwd, text) : text]),
+    nodeFlags.map(({ option, text }) => [option, isPath(option) ? resolve(cwd, text) : text]),
   );
 }
 
 /** kubeadm keeps the CA key next to the CA certificate. */
 async function caKeyOption({ flags }: FoundEtcd): Promise<NodeOptions> {
-  const authority = flags.get('trusted-ca-file');
-  if (authority === undefined || authority !== flags.get('peer-trusted-ca-file')) return {};
-  const key = defaultCaKeyPath(authority);
+  const caCertFile = flags.get('trusted-ca-file');
+  if (caCertFile === undefined || caCertFile !== flags.get('peer-trusted-ca-file')) return {};
+  const key = defaultCaKeyPath(caCertFile);
   return (await pathExists(key)) ? { 'ca-key': key } : {};
 }
 
@@ -192,17 +200,21 @@ const standardBinDirectories = [
 /** Returns the options that tell e2d where the etcd binary is, or where it may install one. */
 async function etcdBinaryOptions({ pid }: FoundEtcd, unit: string | null): Promise<NodeOptions> {
   const cache = unit === null ? {} : { 'etcd-cache-dir': '/var/cache/e2d' };
-  const program = pid === null ? null : await readProcessLink(pid, 'exe');
-  const folder = dirname(program ?? '/usr/bin/etcd');
-  if (standardBinDirectories.includes(folder)) return cache;
+  const binary = pid === null ? null : await readProcessLink(pid, 'exe');
+  const directory = dirname(binary ?? '/usr/bin/etcd');
+  if (standardBinDirectories.includes(directory)) return cache;
   // A binary inside a container is not accessible from the host.
-  const isHere = await pathExists(join(folder, 'etcdctl'));
-  return isHere ? { ...cache, 'etcd-bin-dir': folder } : cache;
+  const isOnHost = await pathExists(join(directory, 'etcdctl'));
+  return isOnHost ? { ...cache, 'etcd-bin-dir': directory } : cache;
 }
 
 /** Parses a config file's text as `e2d run` will. Throws the same errors as `loadConfig`. */
-function configIn(file: string, text: string, environment: HostEnvironment): Promise<NodeConfig> {
-  const findings = openFindings();
+function parseConfigText(
+  file: string,
+  text: string,
+  environment: HostEnvironment,
+): Promise<NodeConfig> {
+  const findings = createFindings();
   const given = fromFile(file, text, findings);
   // The service does not inherit this command's environment variables.
   const env = Object.fromEntries(
@@ -228,15 +240,15 @@ async function supervisorOf(
 }
 
 /** Checks whether the process already has the name, addresses and TLS flags that e2d would use. */
-async function fits(pid: number, config: NodeConfig): Promise<boolean> {
+async function matchesConfig(pid: number, config: NodeConfig): Promise<boolean> {
   const args = (await readCommandLine(pid)) ?? [];
-  const isAt = (flag: string, wanted: string) =>
+  const hasAddress = (flag: string, wanted: string) =>
     (flagValue(args, flag) ?? '').split(',').some((url) => isSameAddress(url, wanted));
   return (
     flagValue(args, 'name') === config.name &&
     flagValue(args, 'data-dir') !== null &&
-    isAt('initial-advertise-peer-urls', config.urls.peerAdvertise) &&
-    isAt('advertise-client-urls', config.urls.clientAdvertise) &&
+    hasAddress('initial-advertise-peer-urls', config.urls.peerAdvertise) &&
+    hasAddress('advertise-client-urls', config.urls.clientAdvertise) &&
     outdatedFlags({ pid, args }, config) === null
   );
 }

@@ -2,21 +2,21 @@ import { tmpdir } from 'node:os';
 import { checkAlarms } from '../../../machines/preflight/alarms.ts';
 import { asWarning, blocker, type Finding, warning } from '../../../machines/preflight/finding.ts';
 import { minorOf } from '../../../machines/versions/fit.ts';
-import { isLasting, tlsFlaws } from '../../certificates/check-tls.ts';
+import { isPermanentProblem, tlsProblems } from '../../certificates/check-tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { findEtcd } from '../../etcd/binaries/find.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
-import type { StatusAnswer } from '../../etcd/client/endpoint.ts';
+import type { StatusResponse } from '../../etcd/client/endpoint.ts';
 import { checkLaunch } from '../../rolling-restart/preflight/check-launch.ts';
 import type { Terminal } from '../output/terminal.ts';
 import type { AdoptionPlan } from './plan.ts';
 
-interface Adoptee {
+interface PreflightContext {
   /** The status of the etcd to adopt, or null if it does not run. */
-  readonly running: StatusAnswer | null;
+  readonly running: StatusResponse | null;
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
 }
@@ -24,13 +24,13 @@ interface Adoptee {
 /** S27: checks that e2d can start this etcd, before its current manager stops it. */
 export async function checkAdoption(
   plan: AdoptionPlan,
-  adoptee: Adoptee,
+  context: PreflightContext,
 ): Promise<readonly Finding[]> {
   const { tls, urls } = plan.config;
-  const flaws = tls === null ? [] : await tlsFlaws(tls, urls, systemClock.wallTime());
+  const flaws = tls === null ? [] : await tlsProblems(tls, urls, systemClock.wallTime());
   const findings = [
-    ...flaws.filter(isLasting).map(({ sentence, remedy }) => blocker(sentence, remedy)),
-    ...(await checkRestart(plan, adoptee)),
+    ...flaws.filter(isPermanentProblem).map(({ sentence, remedy }) => blocker(sentence, remedy)),
+    ...(await checkRestart(plan, context)),
   ];
   return findings.map((finding) =>
     finding.severity === 'warning'
@@ -41,7 +41,7 @@ export async function checkAdoption(
 
 async function checkRestart(
   { config, isKept, unit }: AdoptionPlan,
-  { running, terminal, signal }: Adoptee,
+  { running, terminal, signal }: PreflightContext,
 ): Promise<readonly Finding[]> {
   if (running === null) return [];
   const { binDir, cacheDir } = config.etcd;

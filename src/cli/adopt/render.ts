@@ -12,12 +12,12 @@ export function renderPlan(plan: AdoptionPlan, seen: ClusterObservation | null):
   const { config, found, options, file } = plan;
   const runs = found.pid === null ? 'is not running' : `is running as process ${found.pid}`;
   const set = Object.entries(options).map(
-    ([name, value]) => `     ${name}: ${shown(name, [value].flat())}`,
+    ([name, value]) => `     ${name}: ${redactedValue(name, [value].flat())}`,
   );
   const [first, ...others] = stepsOf(plan);
   return [
     `etcd ${config.name} ${runs}, with its data in ${found.dataDir}${describeSupervisor(plan)}.`,
-    seen === null ? unknownFlags(plan) : clusterInWords(seen),
+    seen === null ? unknownFlags(plan) : describeCluster(seen),
     '',
     'Adoption steps:',
     `  1. Write these options to ${file}:`,
@@ -38,7 +38,7 @@ function unknownFlags({ file, options }: AdoptionPlan): string {
 }
 
 /** Redacts an option's value if it may be secret. The names of etcd flags stay visible. */
-function shown(name: string, values: readonly string[]): string {
+function redactedValue(name: string, values: readonly string[]): string {
   const isSecret = name in known && optionOf(name as OptionName).secret === true;
   const told = isSecret ? values.map((one) => one.replace(/(^[^=]*=|^).*$/s, '$1...')) : values;
   return told.join(' ');
@@ -55,7 +55,7 @@ function describeSupervisor({ supervisor }: AdoptionPlan): string {
   }
 }
 
-function clusterInWords({ members, statuses }: ClusterObservation): string {
+function describeCluster({ members, statuses }: ClusterObservation): string {
   const away = members.filter(({ id }) => !statuses[id]).map(memberName);
   const told = away.length === 0 ? 'all are reachable' : `${joinWithAnd(away)} cannot be reached`;
   return `Its cluster has ${countOf(members.length, 'member')}, and ${told}.`;
@@ -71,21 +71,21 @@ function stepsOf(plan: AdoptionPlan): readonly string[] {
 function mainStepsOf(plan: AdoptionPlan): readonly string[] {
   const { supervisor, isKept, found, unit, file } = plan;
   const start = startCommand(file, unit);
-  const isStarted =
+  const startStep =
     unit === null ? `Start e2d yourself with "${start}"` : `Enable and start ${unit}`;
-  if (isKept) return [`${isStarted}. etcd keeps running without a restart`];
+  if (isKept) return [`${startStep}. etcd keeps running without a restart`];
   const away = found.pid === null ? '' : ' until e2d starts it again';
   switch (supervisor.kind) {
     case 'unit':
-      return [`Disable and stop ${supervisor.name}. This stops etcd${away}`, isStarted];
+      return [`Disable and stop ${supervisor.name}. This stops etcd${away}`, startStep];
     case 'manifest':
       return [
         `Move ${supervisor.path} to ${disabledManifestPath(supervisor.path)}. The kubelet then ` +
           `stops etcd${away}`,
-        isStarted,
+        startStep,
       ];
     default:
-      return found.pid === null ? [isStarted] : [`Stop etcd${away}`, isStarted];
+      return found.pid === null ? [startStep] : [`Stop etcd${away}`, startStep];
   }
 }
 

@@ -17,7 +17,7 @@ export type Supervisor =
 const manifestDirectory = '/etc/kubernetes/manifests';
 
 /** PID 1 of a machine or container does not restart the processes that it inherits. */
-const firstPid = 1;
+const initPid = 1;
 
 /** Finds what would restart the etcd with this pid and data directory. */
 export async function findSupervisor(
@@ -33,17 +33,18 @@ export async function findSupervisor(
   if (unit !== undefined && hasSystemd()) {
     // The unit may not be etcd's own: ssh leaves processes behind, and some units run several.
     const main = Number(await propertyOf(unit, 'MainPID', signal));
-    const isAll = main === pid || (main === parent && (await childrenOf(parent)).length === 1);
-    if (isAll) return { kind: 'unit', name: unit };
+    const isDedicatedUnit =
+      main === pid || (main === parent && (await childrenOf(parent)).length === 1);
+    if (isDedicatedUnit) return { kind: 'unit', name: unit };
   }
   const [, container] = /(kubepods|docker|libpod|containerd|crio)/.exec(groups) ?? [];
   if (container !== undefined)
     return { kind: 'other', who: `it runs in a container (${container})` };
-  if (parent === firstPid) return { kind: 'nobody' };
-  const [program = '?'] = (await readCommandLine(parent)) ?? [];
+  if (parent === initPid) return { kind: 'nobody' };
+  const [binary = '?'] = (await readCommandLine(parent)) ?? [];
   return {
     kind: 'other',
-    who: `it was started by process ${parent} (${program}), which may restart it`,
+    who: `it was started by process ${parent} (${binary}), which may restart it`,
   };
 }
 
@@ -65,15 +66,15 @@ const unitDirectories = ['/etc/systemd/system', '/usr/lib/systemd/system', '/lib
  * Finds an enabled unit that would start etcd on this data directory at boot, or when the running
  * etcd exits. Returns null if there is none.
  */
-export async function findWaitingUnit(
+export async function findDormantUnit(
   dataDir: string,
   signal: AbortSignal,
 ): Promise<string | null> {
   if (!hasSystemd()) return null;
-  for (const folder of unitDirectories) {
-    for (const name of await readdir(folder).catch(() => [])) {
+  for (const directory of unitDirectories) {
+    for (const name of await readdir(directory).catch(() => [])) {
       if (!name.endsWith('.service') || /^e2d(@|\.)|@\./.test(name)) continue;
-      const text = await readFile(join(folder, name), 'utf8').catch(() => '');
+      const text = await readFile(join(directory, name), 'utf8').catch(() => '');
       if (!/etcd/i.test(text)) continue;
       const state = await propertyOf(name, 'UnitFileState', signal);
       if (state === 'enabled' && (await settingsOf(name, signal)).includes(dataDir)) return name;
@@ -85,8 +86,9 @@ export async function findWaitingUnit(
 /** Returns the words in a unit's settings, its environment files and its etcd config file. */
 async function settingsOf(unit: string, signal: AbortSignal): Promise<readonly string[]> {
   const own = await propertyOf(unit, 'ExecStart,Environment,EnvironmentFiles', signal);
-  const named = /^(\/.+) \(ignore_errors=|(?:--?config-file[= ]|ETCD_CONFIG_FILE=)([^\s;]+)/gm;
-  const paths = [...own.matchAll(named)].map(([, variables, file = '']) => variables ?? file);
+  const filePattern =
+    /^(\/.+) \(ignore_errors=|(?:--?config-file[= ]|ETCD_CONFIG_FILE=)([^\s;]+)/gm;
+  const paths = [...own.matchAll(filePattern)].map(([, variables, file = '']) => variables ?? file);
   const files = paths.map((path) => readFile(path, 'utf8').catch(() => ''));
   const texts = [own, ...(await Promise.all(files))];
   return texts.flatMap((text) => text.split(/[\s"'=,;]+/)).map((word) => word.replace(/\/$/, ''));
@@ -111,7 +113,7 @@ export async function refuseDependents(unit: string, signal: AbortSignal): Promi
 
 async function parentOf(pid: number): Promise<number> {
   const status = await readFile(`/proc/${pid}/status`, 'latin1').catch(() => '');
-  return Number(/^PPid:\s*(\d+)/m.exec(status)?.[1] ?? firstPid);
+  return Number(/^PPid:\s*(\d+)/m.exec(status)?.[1] ?? initPid);
 }
 
 async function childrenOf(pid: number): Promise<readonly string[]> {

@@ -32,8 +32,8 @@ import { setUpService, startCommand, writeOptions } from './own-service.ts';
 import type { AdoptionPlan } from './plan.ts';
 import { trustedAtStart } from './trusted-at-start.ts';
 
-const endsWithinMs = 120_000;
-export const servesWithinMs = 300_000;
+const exitTimeoutMs = 120_000;
+export const serveTimeoutMs = 300_000;
 
 /**
  * S14: throws `E2D_ADOPT_REFUSED` if another member is down, or if stopping this one would lose
@@ -113,7 +113,7 @@ export async function handOverProcess(
 }
 
 /** A member whose etcd is about to be stopped for a while. */
-interface Leaving {
+interface RestartingMember {
   readonly own: EtcdEndpoint;
   readonly name: string;
   /** Probes its cluster again. */
@@ -121,13 +121,16 @@ interface Leaving {
 }
 
 /** The cluster-wide restart lock (S14). */
-interface Turn {
+interface RestartLock {
   /** Releases the lock through this endpoint. If that fails, the lock expires later. */
   readonly giveBack: (etcd: EtcdEndpoint) => Promise<void>;
 }
 
 /** Acquires the restart lock if no other member is down. Throws `E2D_ADOPT_REFUSED`. */
-export async function takeTurn({ own, name, look }: Leaving, signal: AbortSignal): Promise<Turn> {
+export async function takeTurn(
+  { own, name, look }: RestartingMember,
+  signal: AbortSignal,
+): Promise<RestartLock> {
   const lock = await takeLock(own, name, signal);
   const giveBack = async (etcd: EtcdEndpoint) => {
     if (lock !== null) await releaseLock(etcd, lock).catch(() => undefined);
@@ -199,7 +202,7 @@ export async function uninterrupted(
 }
 
 /** A signal that never aborts, for steps that must finish and have their own timeouts. */
-export const never = new AbortController().signal;
+export const neverAborts = new AbortController().signal;
 
 /**
  * Permanently disables etcd's previous supervisor, and waits for etcd to exit. Throws
@@ -212,25 +215,25 @@ export async function disableSupervisor({
 }: AdoptionPlan): Promise<void> {
   if (supervisor.kind === 'unit') {
     // systemd cancels a stop if something starts the unit at the same time.
-    await systemctl(['disable', '--now', supervisor.name], never).catch((cause) => {
-      throw comesBack(config.dataDir, cause);
+    await systemctl(['disable', '--now', supervisor.name], neverAborts).catch((cause) => {
+      throw stillRunningError(config.dataDir, cause);
     });
   }
   if (supervisor.kind === 'manifest') {
     // An interrupted run may already have moved it.
     await rename(supervisor.path, disabledManifestPath(supervisor.path)).catch(nullIfMissing);
   }
-  const isThere = pid !== null && (await pidOfEtcdOn(config.dataDir)) === pid;
-  if (supervisor.kind === 'nobody' && isThere) process.kill(pid, 'SIGTERM');
-  const untilMs = systemClock.nowMs() + endsWithinMs;
+  const isStillRunning = pid !== null && (await pidOfEtcdOn(config.dataDir)) === pid;
+  if (supervisor.kind === 'nobody' && isStillRunning) process.kill(pid, 'SIGTERM');
+  const untilMs = systemClock.nowMs() + exitTimeoutMs;
   // Several checks in a row catch an etcd that is restarted immediately.
-  for (let looks = 0; looks < 4; looks += 1) {
-    const isLeft = pid !== null && (await identifyProcess(pid)) !== null;
-    const running = isLeft ? pid : await pidOfEtcdOn(config.dataDir);
-    if (running !== null) looks = 0;
-    const isAnother = running !== null && running !== pid;
-    if (isAnother || systemClock.nowMs() > untilMs) throw comesBack(config.dataDir);
-    await pause(250, systemClock, never);
+  for (let checks = 0; checks < 4; checks += 1) {
+    const isAlive = pid !== null && (await identifyProcess(pid)) !== null;
+    const running = isAlive ? pid : await pidOfEtcdOn(config.dataDir);
+    if (running !== null) checks = 0;
+    const isRestarted = running !== null && running !== pid;
+    if (isRestarted || systemClock.nowMs() > untilMs) throw stillRunningError(config.dataDir);
+    await pause(250, systemClock, neverAborts);
   }
 }
 
@@ -239,9 +242,9 @@ export function disabledManifestPath(path: string): string {
   return join(dirname(dirname(path)), `${basename(path)}.before-e2d`);
 }
 
-function comesBack(dataDir: string, cause?: unknown): E2dError {
+function stillRunningError(dataDir: string, cause?: unknown): E2dError {
   const why = cause === undefined ? '' : ` (${textOf(cause)})`;
-  return unfinished(
+  return unfinishedError(
     `etcd is still running on ${dataDir}: it did not stop, or something restarted it${why}.`,
     'Disable whatever starts it, and run this command again.',
     cause,
@@ -249,7 +252,7 @@ function comesBack(dataDir: string, cause?: unknown): E2dError {
 }
 
 /** Returns the error for an operation that was started but not completed. */
-export function unfinished(sentence: string, remedy: string, cause?: unknown): E2dError {
+export function unfinishedError(sentence: string, remedy: string, cause?: unknown): E2dError {
   return new E2dError(sentence, { code: 'E2D_ADOPT_UNFINISHED', remedy, cause });
 }
 
@@ -258,22 +261,22 @@ export async function startService(
   { unit, file, config, isOurs }: AdoptionPlan & { readonly unit: string },
   signal: AbortSignal,
 ): Promise<void> {
-  await systemctl(['enable', unit], never);
-  await systemctl([isOurs ? 'start' : 'restart', '--no-block', unit], never);
-  const untilMs = systemClock.nowMs() + servesWithinMs;
+  await systemctl(['enable', unit], neverAborts);
+  await systemctl([isOurs ? 'start' : 'restart', '--no-block', unit], neverAborts);
+  const untilMs = systemClock.nowMs() + serveTimeoutMs;
   for (;;) {
     const report = await askLocalStatus(config.stateDir);
     if (report?.quorum.state === 'held' && report.etcd.pid !== null) return;
-    const hasFailed = (await propertyOf(unit, 'ActiveState', never)) === 'failed';
+    const hasFailed = (await propertyOf(unit, 'ActiveState', neverAborts)) === 'failed';
     if (hasFailed || systemClock.nowMs() > untilMs) {
-      throw unfinished(
+      throw unfinishedError(
         `e2d ${hasFailed ? 'failed to start' : 'started, but its etcd is not serving yet'}.`,
         `Run "journalctl -u ${unit}" for the cause. To start e2d again, run ` +
           `"${startCommand(file, unit)}".`,
       );
     }
     await pause(500, systemClock, signal).catch((cause) => {
-      throw unfinished(
+      throw unfinishedError(
         'Stopped waiting. e2d was started and continues in the background.',
         'Run "e2d status" to check on it.',
         cause,

@@ -1,9 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { uptime } from 'node:os';
-import {
-  readAuthorities,
-  type TrustedAuthorities,
-} from '../../certificates/trusted-authorities.ts';
+import { readTrustedCas, type TrustedCas } from '../../certificates/trusted-authorities.ts';
 import type { TlsFiles } from '../../config/node-config.ts';
 import type { ProcessIdentity } from '../../etcd/process/proc.ts';
 import type { StartedFlags } from '../../etcd/process/started-flags.ts';
@@ -20,7 +17,7 @@ export async function trustedAtStart(
   flags: StartedFlags,
   tls: TlsFiles | null,
   nowMs: number,
-): Promise<TrustedAuthorities | undefined> {
+): Promise<TrustedCas | undefined> {
   if (tls === null || flags.get('peer-trusted-ca-file') !== tls.peerCaCertFile) return undefined;
   const clientCa = tls.clientCertAuth ? tls.caCertFile : undefined;
   if (flags.get('trusted-ca-file') !== clientCa) return undefined;
@@ -28,5 +25,5 @@ export async function trustedAtStart(
   for (const file of [tls.peerCaCertFile, clientCa ?? tls.peerCaCertFile]) {
     if ((await stat(file)).ctimeMs >= startedAtMs) return undefined;
   }
-  return readAuthorities(tls);
+  return readTrustedCas(tls);
 }

@@ -1,9 +1,9 @@
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
-import { thisMachine } from '../../config/host-environment.ts';
+import { realHostEnvironment } from '../../config/host-environment.ts';
 import type { addresses } from '../../config/kinds.ts';
 import { loadValues } from '../../config/load-config.ts';
-import { shellWord } from '../../errors/shown.ts';
+import { shellQuote } from '../../errors/shown.ts';
 import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
@@ -17,16 +17,16 @@ import { withPeers } from './peer-parts.ts';
 import { remotePart } from './remote-part.ts';
 import { nodeLines, nodeRecord } from './summary.ts';
 import { segmentBudget } from './take-segments.ts';
-import { encodeBundle, refuseTakenPath, writeBundle } from './write-bundle.ts';
+import { encodeBundle, refuseExistingPath, writeBundle } from './write-bundle.ts';
 
 /**
  * Runs `e2d inspect --bundle`. Exits with 0 once the file is written, even if peers are missing.
  */
 export async function createBundle(invocation: Invocation): Promise<number> {
-  refuseWrongFlags(invocation);
+  refuseConflictingFlags(invocation);
   const path = String(ownFlag('bundle', invocation));
   const isForced = isOn('force', invocation);
-  await refuseTakenPath(path, isForced);
+  await refuseExistingPath(path, isForced);
   const sinceMs = Number(ownFlag('since', invocation));
   const period = { createdAt: systemClock.wallTime().toISOString(), sinceMs };
   const nodes = await collect(invocation, sinceMs);
@@ -45,7 +45,7 @@ export async function createBundle(invocation: Invocation): Promise<number> {
   const lines = [
     `Wrote ${path} (${formatSize(bytes)}) with ${coverage}.`,
     ...nodes.flatMap(nodeLines),
-    `Show the timeline: e2d replay ${shellWord(path)}`,
+    `Show the timeline: e2d replay ${shellQuote(path)}`,
   ];
   out(`${lines.join('\n')}\n`);
   return 0;
@@ -53,7 +53,7 @@ export async function createBundle(invocation: Invocation): Promise<number> {
 
 async function collect(invocation: Invocation, sinceMs: number): Promise<readonly BundleNode[]> {
   const { command, flags } = invocation;
-  const environment = thisMachine();
+  const environment = realHostEnvironment();
   const values = await loadValues({ help: helpOf(command), flags }, environment);
   const problems = await certificateProblems(invocation, values);
   if (problems.length > 0) throw badConfig({ ...flags, problems }, helpOf(command));
@@ -68,7 +68,7 @@ async function collect(invocation: Invocation, sinceMs: number): Promise<readonl
   return Promise.all(parts.map((part) => withSegments(part, segmentBudget(parts.length))));
 }
 
-function refuseWrongFlags(invocation: Invocation): void {
+function refuseConflictingFlags(invocation: Invocation): void {
   const { command, flags } = invocation;
   const format = String(ownFlag('format', invocation));
   const isGiven = (name: string) => flags.given.some(({ option }) => option === name);

@@ -1,4 +1,4 @@
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import {
   type Bundle,
   type EtcdLogLine,
@@ -72,5 +72,5 @@ function lineOf({ node, wallMs, line }: Warning, repeats: readonly Warning[]): s
   const time = (ms: number) => new Date(ms).toISOString();
   const [last] = repeats;
   const more = last ? ` (and ${repeats.length} more until ${time(last.wallMs)})` : '';
-  return harmless(`${time(wallMs)} ${node} etcd ${etcdLogText({ ...line, fields })}${more}`);
+  return sanitize(`${time(wallMs)} ${node} etcd ${etcdLogText({ ...line, fields })}${more}`);
 }

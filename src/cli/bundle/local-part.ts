@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
-import { readEvidence } from '../../node/bundle/evidence.ts';
+import { readBundleContent } from '../../node/bundle/evidence.ts';
 import { listSegments, readSegment } from '../../node/bundle/state-files.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import { type CollectOptions, type NodePart, settingsIn } from './node-part.ts';
@@ -29,7 +29,7 @@ export async function localPart(
   });
   const header = await newestHeader(stateDir);
   const { dataDir = null } = settingsIn(header?.config);
-  const evidence = await readEvidence({ stateDir, dataDir, extraArgs, sinceMs });
+  const evidence = await readBundleContent({ stateDir, dataDir, extraArgs, sinceMs });
   if (status === null && evidence.segments.length === 0 && evidence.etcdLog.length === 0) {
     const cause = evidence.warnings[0] ?? 'It has no logs, and no e2d is running there.';
     throw new E2dError(`Found nothing to collect in ${stateDir}. ${cause}`, {

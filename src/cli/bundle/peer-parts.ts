@@ -26,13 +26,13 @@ interface Peer {
 /** Returns the first node's part, and one part for each other node, even if it is unreachable. */
 export async function withPeers(first: NodePart, options: PeerOptions): Promise<NodePart[]> {
   const peers = await findPeers(first, options.addresses);
-  const asked = peers.slice(0, bundleLimits.nodes - 1);
-  const skipped = peers.length - asked.length;
+  const selected = peers.slice(0, bundleLimits.nodes - 1);
+  const skipped = peers.length - selected.length;
   const warnings = skipped === 0 ? [] : [`Skipped ${skipped} of its peers. Choose with --peers.`];
   const parts: NodePart[] = [{ ...first, warnings: first.warnings.concat(warnings) }];
-  const answers = await Promise.all(asked.map((peer) => askPeer(peer, first, options)));
+  const answers = await Promise.all(selected.map((peer) => askPeer(peer, first, options)));
   for (const [index, part] of answers.entries()) {
-    const expected = asked[index]?.name ?? part.name;
+    const expected = selected[index]?.name ?? part.name;
     const isNew = part.status === null || !parts.some((other) => isSameNode(other, part));
     if (isNew) parts.push(part);
     if (expected === part.name || answers.some(({ name }) => name === expected)) continue;

@@ -12,7 +12,7 @@ import {
 import { maxSegmentBytes } from '../../node/bundle/state-files.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
-import { placeOf, type RemoteNode } from '../client/remote-node.ts';
+import { formatNodeAddress, type RemoteNode } from '../client/remote-node.ts';
 import { type CollectOptions, emptyPart, type NodePart } from './node-part.ts';
 
 /** The admin API closes a connection after this time. */
@@ -37,7 +37,7 @@ const segmentSchema = z.object({ gzip: z.string() });
 export async function remotePart(node: RemoteNode, options: CollectOptions): Promise<NodePart> {
   const status = await askStatus(node, { timeoutMs: options.timeoutMs });
   const { name, version } = status.node;
-  const source = placeOf(node);
+  const source = formatNodeAddress(node);
   try {
     return { name, source, status, ...(await askOverview(node, options.sinceMs)) };
   } catch (error) {

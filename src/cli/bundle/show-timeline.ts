@@ -1,11 +1,11 @@
 import { formatDuration } from '../../config/durations.ts';
-import { harmless } from '../../errors/shown.ts';
-import type { Instant } from '../../journal/replay/timeline.ts';
+import { sanitize } from '../../errors/shown.ts';
+import type { TimelineEntry } from '../../journal/replay/timeline.ts';
 import { chunked } from '../replay/output.ts';
 import { type RunVerdict, replayTimeline } from '../replay/pass.ts';
 import { isTransition, killedLine, stateLines } from '../replay/states.ts';
 import { verdictLines } from '../replay/verdict.ts';
-import type { Answering } from '../replay/views.ts';
+import type { ViewContext } from '../replay/views.ts';
 import { EtcdWarnings } from './etcd-warnings.ts';
 import type { OpenBundle } from './open-bundles.ts';
 import { nodeLines } from './summary.ts';
@@ -13,7 +13,7 @@ import { nodeLines } from './summary.ts';
 /** Prints what the bundles hold, every node's transitions and etcd warnings, and the verdicts. */
 export async function showTimeline(
   bundles: readonly OpenBundle[],
-  { timeline, from, until, out }: Answering,
+  { timeline, from, until, out }: ViewContext,
 ): Promise<readonly RunVerdict[]> {
   const lines = chunked(out);
   for (const line of bundles.flatMap(summaryLines)) lines.add(line);
@@ -25,7 +25,7 @@ export async function showTimeline(
     for (const line of warnings.takeUntil(wallMs)) lines.add(line);
     isInRange = true;
   };
-  const visit = (instant: Instant, _: unknown, before: string | null) => {
+  const visit = (instant: TimelineEntry, _: unknown, before: string | null) => {
     addWarningsUntil(instant.wallMs);
     if (isTransition(instant, before)) lines.add(stateLine(instant, before));
     if (instant.isKilledAfter) lines.add(killedLine(instant, null));
@@ -45,13 +45,13 @@ export async function showTimeline(
 export function bundleWarnings(bundles: readonly OpenBundle[]): readonly string[] {
   return bundles
     .flatMap(({ nodes }) => nodes)
-    .flatMap(({ name, warnings }) => warnings.map((warning) => harmless(`${name}: ${warning}`)));
+    .flatMap(({ name, warnings }) => warnings.map((warning) => sanitize(`${name}: ${warning}`)));
 }
 
 function summaryLines({ path, header, nodes }: OpenBundle): readonly string[] {
   const since = formatDuration(header.sinceMs);
   return [
-    harmless(`Bundle ${path}, collected ${header.createdAt} with --since ${since}.`),
+    sanitize(`Bundle ${path}, collected ${header.createdAt} with --since ${since}.`),
     ...nodes.flatMap(nodeLines),
     "Times are UTC by each node's own clock, so entries of different nodes can be out of order.",
     '',

@@ -1,4 +1,4 @@
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
 import { countOf } from '../output/amounts.ts';
 
@@ -12,7 +12,7 @@ export function nodeLines(node: BundleNode): readonly string[] {
     ...(headline === null ? [] : [`  Status:  ${headline}`]),
     ...(hasLogs ? [`  Logs:    ${events}, ${countOf(etcdLog.length, 'line')} from etcd`] : []),
     ...warnings.map((warning) => `  Warning: ${warning}`),
-  ].map(harmless);
+  ].map(sanitize);
 }
 
 /** The JSON form of `nodeLines`. */

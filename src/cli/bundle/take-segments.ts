@@ -1,7 +1,7 @@
 import { textOf } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { type BundleSegment, bundleLimits } from '../../inspect-page/page/bundle-format.ts';
-import { mayAnswerLater } from '../client/control-client.ts';
+import { isTransientControlError } from '../client/control-client.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** Leaves room for the record of every node. */
@@ -23,21 +23,21 @@ export async function takeSegments(
   const warnings = names.length === 0 ? ['The node has no event log.'] : [];
   let size = 0;
   for (const [index, name] of names.entries()) {
-    const leftOut = (why: string) =>
+    const warnOmitted = (why: string) =>
       warnings.push(`Omitted ${countOf(names.length - index, 'event log segment')}: ${why}`);
     try {
       const raw = index < bundleLimits.segmentsPerNode ? await read(name) : null;
       size += raw?.length ?? 0;
       if (raw === null || size > budgetBytes) {
-        leftOut('the size limit was reached. The newest ones are included.');
+        warnOmitted('the size limit was reached. The newest ones are included.');
         break;
       }
       const { content, isDamaged } = validLines(raw);
       if (isDamaged) warnings.push(`${name} is damaged after byte ${content.length}.`);
       if (content.length > 0) segments.unshift({ name, content });
     } catch (error) {
-      if (mayAnswerLater(error)) {
-        leftOut(error.message);
+      if (isTransientControlError(error)) {
+        warnOmitted(error.message);
         break;
       }
       warnings.push(`Omitted ${name}: ${textOf(error)}`);

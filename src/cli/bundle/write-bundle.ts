@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { e2dVersion } from '../../config/e2d-version.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { syncFolder } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-folder.ts';
 import {
   type BundleHeader,
   type BundleNode,
@@ -14,7 +14,7 @@ import {
   bundleLimits,
   bundleVersion,
 } from '../../inspect-page/page/bundle-format.ts';
-import { systemFailure } from '../../journal/system-failure.ts';
+import { describeSystemError } from '../../journal/system-failure.ts';
 
 /** Returns the uncompressed bytes of a bundle. */
 export function encodeBundle(
@@ -55,7 +55,7 @@ function jsonLine(value: object): Uint8Array {
 }
 
 /** Throws `E2D_OUTPUT_FILE` if the path is taken. Even `--force` replaces only a regular file. */
-export async function refuseTakenPath(path: string, isForced: boolean): Promise<void> {
+export async function refuseExistingPath(path: string, isForced: boolean): Promise<void> {
   const existing = await lstat(path).catch(() => null);
   if (existing === null || (isForced && existing.isFile())) return;
   const [reason, remedy] = existing.isFile()
@@ -81,14 +81,14 @@ export async function writeBundle(
     // Unlike a rename, a link cannot replace a file that appeared in the meantime. Some file
     // systems have no links, and there the check comes right before the rename.
     await link(temporary, path).catch(async () => {
-      await refuseTakenPath(path, isForced);
+      await refuseExistingPath(path, isForced);
       await rename(temporary, path);
     });
-    await syncFolder(dirname(path));
+    await syncDirectory(dirname(path));
     return size;
   } catch (cause) {
     if (cause instanceof E2dError) throw cause;
-    const reason = systemFailure(cause).replace(temporary, dirname(path));
+    const reason = describeSystemError(cause).replace(temporary, dirname(path));
     throw new E2dError(`Cannot write the bundle ${path}: ${reason}.`, {
       code: 'E2D_OUTPUT_FILE',
       cause,

@@ -10,21 +10,21 @@ import type { MemberComparison, MemberView } from '../../member/compare-members.
 import { isInspectReport } from '../inspect/report-shape.ts';
 import { isStatusReport } from '../status/report-shape.ts';
 import { type AskOptions, askNode } from './control-client.ts';
-import { type NodeAddress, placeOf, type RemoteNode } from './remote-node.ts';
-import { fits, maybeNumber, maybeText, type Shape } from './shape.ts';
+import { formatNodeAddress, type NodeAddress, type RemoteNode } from './remote-node.ts';
+import { matchesShape, maybeNumber, maybeText, type Shape } from './shape.ts';
 
 /**
  * Gets the status of a local or remote e2d. Throws `E2D_CONTROL_MISMATCH` and the errors of
  * `askNode`.
  */
 export async function askStatus(node: NodeAddress, options: AskOptions): Promise<StatusReport> {
-  const report = await askNode(wayTo(node), { method: 'status' }, options);
+  const report = await askNode(controlAddressOf(node), { method: 'status' }, options);
   if (isStatusReport(report)) return report;
   throw versionMismatchError(node);
 }
 
 /** A missing e2d fails immediately, so the timeout can be long enough for a busy machine. */
-const answerWithinMs = 5_000;
+const localTimeoutMs = 5_000;
 
 /**
  * Gets the status of the local e2d, so that the operator need not repeat settings such as its
@@ -32,7 +32,7 @@ const answerWithinMs = 5_000;
  * user may not query it, because its settings must not be guessed.
  */
 export async function askLocalStatus(stateDir: string): Promise<StatusReport | null> {
-  return askStatus(stateDir, { timeoutMs: answerWithinMs }).catch((problem) => {
+  return askStatus(stateDir, { timeoutMs: localTimeoutMs }).catch((problem) => {
     if (problem instanceof E2dError && problem.code === 'E2D_CONTROL_DENIED') throw problem;
     return null;
   });
@@ -44,7 +44,7 @@ async function askOrNull(
   request: Parameters<typeof askNode>[1],
   options: AskOptions,
 ): Promise<unknown> {
-  const answer = await askNode(wayTo(node), request, options).catch(() => null);
+  const answer = await askNode(controlAddressOf(node), request, options).catch(() => null);
   options.signal?.throwIfAborted();
   return answer;
 }
@@ -62,7 +62,7 @@ export async function askLogPosition(
   options: AskOptions,
 ): Promise<LogPosition | null> {
   const position = await askOrNull(node, { method: 'standing' }, options);
-  return fits<LogPosition>(position, logPositionShape) ? position : null;
+  return matchesShape<LogPosition>(position, logPositionShape) ? position : null;
 }
 
 const memberViewShape = {
@@ -92,8 +92,8 @@ export async function askMembers(
   { isBrief, ...options }: AskOptions & { readonly isBrief?: boolean },
 ): Promise<MemberComparison> {
   const request = { method: 'members', ...(isBrief ? { isBrief } : {}) };
-  const comparison = await askNode(wayTo(node), request, options);
-  if (fits<MemberComparison>(comparison, comparisonShape)) return comparison;
+  const comparison = await askNode(controlAddressOf(node), request, options);
+  if (matchesShape<MemberComparison>(comparison, comparisonShape)) return comparison;
   throw versionMismatchError(node);
 }
 
@@ -109,7 +109,7 @@ export async function askRestoreBlocker(
 ): Promise<string | null> {
   const request = { method: 'obstacle', order };
   const answer = await askOrNull(node, request, options);
-  return fits<{ sentence: string }>(answer, { fields: { sentence: 'text' } })
+  return matchesShape<{ sentence: string }>(answer, { fields: { sentence: 'text' } })
     ? answer.sentence
     : null;
 }
@@ -129,7 +129,7 @@ export async function askRestoreDisk(
   options: AskOptions,
 ): Promise<RestoreDisk | null> {
   const answer = await askOrNull(node, { method: 'restoreDisk' }, options);
-  return fits<RestoreDisk>(answer, restoreDiskShape) ? answer : null;
+  return matchesShape<RestoreDisk>(answer, restoreDiskShape) ? answer : null;
 }
 
 interface WrittenReceipt {
@@ -166,7 +166,7 @@ export async function askReceipt(
   options: AskOptions,
 ): Promise<WrittenReceipt | null> {
   const written = await askOrNull(node, { method: 'receipt' }, options);
-  return fits<WrittenReceipt>(written, receiptShape) ? written : null;
+  return matchesShape<WrittenReceipt>(written, receiptShape) ? written : null;
 }
 
 export interface InspectionOptions extends AskOptions {
@@ -180,8 +180,8 @@ export async function askInspection(
   { since, ...options }: InspectionOptions,
 ): Promise<InspectReport> {
   const request = { method: 'inspect', ...(since === undefined ? {} : { since }) };
-  const asked = askNode(wayTo(node), request, options);
-  const report = await asked.catch((error: unknown) => {
+  const response = askNode(controlAddressOf(node), request, options);
+  const report = await response.catch((error: unknown) => {
     throw isTooOld(error) ? versionMismatchError(node, error) : error;
   });
   if (isInspectReport(report)) return report;
@@ -189,7 +189,7 @@ export async function askInspection(
 }
 
 /** Returns the address for `askNode`. For a state directory, that is its control socket. */
-export function wayTo(node: NodeAddress): string | RemoteNode {
+export function controlAddressOf(node: NodeAddress): string | RemoteNode {
   return typeof node === 'string' ? controlSocketOf(node) : node;
 }
 
@@ -203,7 +203,7 @@ function isTooOld(error: unknown): boolean {
 }
 
 export function versionMismatchError(node: NodeAddress, cause?: unknown): E2dError {
-  return new E2dError(`Cannot parse the response from e2d at ${placeOf(node)}.`, {
+  return new E2dError(`Cannot parse the response from e2d at ${formatNodeAddress(node)}.`, {
     code: 'E2D_CONTROL_MISMATCH',
     remedy: 'Use the same e2d version as that node. Its log shows the version.',
     cause,

@@ -1,10 +1,10 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { StoreReport } from '../../config/store-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { askStatus, wayTo } from './ask-reports.ts';
+import { askStatus, controlAddressOf } from './ask-reports.ts';
 import { type AskOptions, askNode } from './control-client.ts';
 import type { NodeAddress } from './remote-node.ts';
-import { fits, maybeText, type Shape } from './shape.ts';
+import { matchesShape, maybeText, type Shape } from './shape.ts';
 
 const keyFileShape = { fields: { kind: 'text', path: 'text' } } as const;
 
@@ -34,13 +34,15 @@ export async function askStore(
   options: AskOptions,
   status?: StatusReport,
 ): Promise<StoreReport | null> {
-  const answer = await askNode(wayTo(node), { method: 'store' }, options).catch((problem) => {
-    // An older e2d rejects an unknown method as either of these, depending on the caller's role.
-    const rejections = ['E2D_CONTROL_REFUSED', 'E2D_CONTROL_DENIED'];
-    if (problem instanceof E2dError && rejections.includes(problem.code)) return undefined;
-    throw problem;
-  });
-  if (answer === null || fits<StoreReport>(answer, storeShape)) return answer;
+  const answer = await askNode(controlAddressOf(node), { method: 'store' }, options).catch(
+    (problem) => {
+      // An older e2d rejects an unknown method as either of these, depending on the caller's role.
+      const rejections = ['E2D_CONTROL_REFUSED', 'E2D_CONTROL_DENIED'];
+      if (problem instanceof E2dError && rejections.includes(problem.code)) return undefined;
+      throw problem;
+    },
+  );
+  if (answer === null || matchesShape<StoreReport>(answer, storeShape)) return answer;
   const url = (status ?? (await askStatus(node, options))).snapshots?.storeUrl ?? null;
   if (url === null) return null;
   return {

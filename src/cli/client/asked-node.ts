@@ -1,11 +1,11 @@
-import { type HostEnvironment, thisMachine } from '../../config/host-environment.ts';
+import { type HostEnvironment, realHostEnvironment } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 import { type NodeAddress, nodeAddressOf } from './remote-node.ts';
 
 /** The node that a command queries, and the timeout for its answer. */
-interface AskedNode {
+interface TargetNode {
   readonly node: NodeAddress;
   readonly timeoutMs: number;
   readonly environment: HostEnvironment;
@@ -15,9 +15,9 @@ interface AskedNode {
  * Selects the node from the command's flags and the local configuration. Throws the errors of
  * `loadValues` and `nodeAddressOf`.
  */
-export async function askedNode(invocation: Invocation): Promise<AskedNode> {
+export async function resolveTargetNode(invocation: Invocation): Promise<TargetNode> {
   const { command, flags } = invocation;
-  const environment = thisMachine();
+  const environment = realHostEnvironment();
   const values = await loadValues({ help: helpOf(command), flags }, environment);
   const node = await nodeAddressOf(invocation, values, environment);
   return { node, timeoutMs: Number(ownFlag('timeout', invocation)), environment };

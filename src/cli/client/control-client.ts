@@ -4,17 +4,17 @@ import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { defaultControlPort } from '../../config/control-config.ts';
-import { orderToSend } from '../../control/order-to-send.ts';
+import { toWireRequest } from '../../control/order-to-send.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
 import { formatAge } from '../output/amounts.ts';
-import { examineSocket } from './control-socket.ts';
+import { verifySocket } from './control-socket.ts';
 import { connectTo, remoteConnectionError } from './remote-connection.ts';
-import { placeOf, type RemoteNode } from './remote-node.ts';
+import { formatNodeAddress, type RemoteNode } from './remote-node.ts';
 
 /** In bytes. Larger than any real answer, and stops a wrong socket from exhausting memory. */
-const maxAnswerBytes = 16 * 1024 * 1024;
+const maxResponseBytes = 16 * 1024 * 1024;
 
 export interface ControlRequest {
   readonly method: string;
@@ -48,27 +48,27 @@ export async function askNode(
   request: ControlRequest,
   options: AskOptions,
 ): Promise<unknown> {
-  const place = placeOf(node);
+  const place = formatNodeAddress(node);
   const { order } = request;
-  const sent = order === undefined ? request : { ...request, order: orderToSend(order) };
+  const sent = order === undefined ? request : { ...request, order: toWireRequest(order) };
   const line = typeof node === 'string' ? await askLocal(node) : await askRemote(node);
   const answer = parse(line, place);
-  if ('error' in answer) throw refused(answer.error);
+  if ('error' in answer) throw refusedError(answer.error);
   if ('result' in answer) return answer.result;
-  throw notUnderstood(place);
+  throw invalidResponseError(place);
 
   async function askLocal(path: string): Promise<string> {
-    const { token } = await examineSocket(path).catch(async (problem) => {
+    const { token } = await verifySocket(path).catch(async (problem) => {
       if (problem instanceof E2dError) throw problem;
       throw (
-        (await lacksDisk(path, problem)) ??
-        (await hasEnded(path, problem)) ??
-        unreachable(path, problem)
+        (await missingDiskError(path, problem)) ??
+        (await exitedError(path, problem)) ??
+        socketError(path, problem)
       );
     });
-    const said = token === null ? sent : { token, ...sent };
+    const payload = token === null ? sent : { token, ...sent };
     const opened = () => createConnection(path);
-    return exchange({ place, opened, ready: 'connect', fault: unreachable }, said, options);
+    return exchange({ place, opened, ready: 'connect', fault: socketError }, payload, options);
   }
 
   function askRemote(remote: RemoteNode): Promise<string> {
@@ -81,7 +81,7 @@ export async function askNode(
   }
 }
 
-interface Way {
+interface Transport {
   readonly place: string;
   readonly opened: () => Socket;
   /** The socket event after which the other side's identity is verified. */
@@ -90,7 +90,7 @@ interface Way {
 }
 
 function exchange(
-  { place, opened, ready, fault }: Way,
+  { place, opened, ready, fault }: Transport,
   request: object,
   { timeoutMs, signal }: AskOptions,
 ): Promise<string> {
@@ -108,16 +108,16 @@ function exchange(
     const fail = (error: unknown) => settle(() => reject(error));
     const abort = () => fail(signal?.reason);
     signal?.addEventListener('abort', abort, { once: true });
-    const timer = setTimeout(() => fail(noAnswer(place, timeoutMs)), timeoutMs);
+    const timer = setTimeout(() => fail(timeoutError(place, timeoutMs)), timeoutMs);
     socket.on(ready, () => socket.write(`${JSON.stringify(request)}\n`));
     socket.on('error', (error) => fail(fault(place, error)));
-    socket.on('end', () => fail(hungUp(place)));
+    socket.on('end', () => fail(connectionClosedError(place)));
     socket.on('data', (chunk: Buffer) => {
       const end = chunk.indexOf('\n');
       chunks.push(end < 0 ? chunk : chunk.subarray(0, end));
       size += chunk.length;
       if (end >= 0) settle(() => resolve(Buffer.concat(chunks).toString('utf8')));
-      else if (size > maxAnswerBytes) fail(notUnderstood(place));
+      else if (size > maxResponseBytes) fail(invalidResponseError(place));
     });
   });
 }
@@ -127,16 +127,16 @@ function parse(line: string, socketPath: string): object {
     const answer: unknown = JSON.parse(line);
     if (typeof answer === 'object' && answer !== null) return answer;
   } catch (error) {
-    throw notUnderstood(socketPath, error);
+    throw invalidResponseError(socketPath, error);
   }
-  throw notUnderstood(socketPath);
+  throw invalidResponseError(socketPath);
 }
 
 /**
  * Returns the error for a state directory on an unmounted disk. An e2d that waits for the disk has
  * no socket there (S1). Returns null if no disk is known to be missing.
  */
-async function lacksDisk(
+async function missingDiskError(
   socketPath: string,
   cause: NodeJS.ErrnoException,
 ): Promise<E2dError | null> {
@@ -154,7 +154,7 @@ async function lacksDisk(
 }
 
 /** Returns the error for an e2d that recorded why it exited, or null if there is no such record. */
-async function hasEnded(
+async function exitedError(
   socketPath: string,
   cause: NodeJS.ErrnoException,
 ): Promise<E2dError | null> {
@@ -180,7 +180,7 @@ async function hasEnded(
   });
 }
 
-function unreachable(socketPath: string, cause: NodeJS.ErrnoException): E2dError {
+function socketError(socketPath: string, cause: NodeJS.ErrnoException): E2dError {
   switch (cause.code) {
     case 'ENOENT':
       return new E2dError(
@@ -218,25 +218,25 @@ function unreachable(socketPath: string, cause: NodeJS.ErrnoException): E2dError
   }
 }
 
-function noAnswer(socketPath: string, timeoutMs: number): E2dError {
+function timeoutError(socketPath: string, timeoutMs: number): E2dError {
   return new E2dError(`e2d at ${socketPath} did not respond within ${timeoutMs / 1000} s.`, {
     code: 'E2D_CONTROL_TIMEOUT',
     remedy: 'It may be busy or suspended (SIGSTOP). Check its log and try again.',
   });
 }
 
-function hungUp(socketPath: string): E2dError {
+function connectionClosedError(socketPath: string): E2dError {
   return new E2dError(`e2d closed the connection at ${socketPath} without responding.`, {
     code: 'E2D_CONTROL_FAILED',
     remedy: 'It may be shutting down. Check its log and try again.',
   });
 }
 
-function notUnderstood(place: string, cause?: unknown): E2dError {
-  const isHere = isAbsolute(place);
+function invalidResponseError(place: string, cause?: unknown): E2dError {
+  const isLocal = isAbsolute(place);
   return new E2dError(`Cannot parse the response from ${place}.`, {
     code: 'E2D_CONTROL_MISMATCH',
-    remedy: isHere
+    remedy: isLocal
       ? 'Use the same e2d version as the running node. Its log shows the version.'
       : 'Check that --endpoint uses the port of --control-addr (default ' +
         `${defaultControlPort}), not an etcd port. If it does, use the same e2d version as ` +
@@ -245,18 +245,21 @@ function notUnderstood(place: string, cause?: unknown): E2dError {
   });
 }
 
-function refused(error: unknown): E2dError {
-  const said = typeof error === 'object' && error !== null ? error : {};
+function refusedError(error: unknown): E2dError {
+  const payload = typeof error === 'object' && error !== null ? error : {};
   const message =
-    'message' in said && typeof said.message === 'string' ? said.message : 'no reason given';
-  const remedy = 'remedy' in said && typeof said.remedy === 'string' ? said.remedy : undefined;
+    'message' in payload && typeof payload.message === 'string'
+      ? payload.message
+      : 'no reason given';
+  const remedy =
+    'remedy' in payload && typeof payload.remedy === 'string' ? payload.remedy : undefined;
   const why = remedy === undefined ? {} : { remedy };
-  const code = 'code' in said ? said.code : null;
+  const code = 'code' in payload ? payload.code : null;
   if (code === 'E2D_NOT_READY') return new E2dError(message, { code, ...why });
-  const sentence = `e2d refused the request: ${message}`;
+  const refusalMessage = `e2d refused the request: ${message}`;
   return code === 'E2D_CONTROL_DENIED'
-    ? new E2dError(sentence, { code: 'E2D_CONTROL_DENIED', ...why })
-    : new E2dError(sentence, { code: 'E2D_CONTROL_REFUSED', ...why });
+    ? new E2dError(refusalMessage, { code: 'E2D_CONTROL_DENIED', ...why })
+    : new E2dError(refusalMessage, { code: 'E2D_CONTROL_REFUSED', ...why });
 }
 
 /** Codes of transient errors: e2d is waiting, restarting or busy. */
@@ -268,6 +271,6 @@ const transientCodes: ReadonlySet<string> = new Set([
 ]);
 
 /** Checks whether a request may succeed later. Retrying does not help with other errors. */
-export function mayAnswerLater(problem: unknown): problem is E2dError {
+export function isTransientControlError(problem: unknown): problem is E2dError {
   return problem instanceof E2dError && transientCodes.has(problem.code);
 }

@@ -8,21 +8,23 @@ import { nullIfMissing } from '../../files/missing.ts';
  * created. Returns the token that its e2d requires, or null if there is none, as with older
  * versions. Throws `E2D_CONTROL_UNTRUSTED` or a system error.
  */
-export async function examineSocket(path: string): Promise<{ readonly token: string | null }> {
-  const folder = dirname(path);
-  const [socket, around] = [await lstat(path), await stat(folder)];
+export async function verifySocket(path: string): Promise<{ readonly token: string | null }> {
+  const directory = dirname(path);
+  const [socket, directoryStat] = [await lstat(path), await stat(directory)];
   const ownUid = process.geteuid?.() ?? 0;
   const trusted = [ownUid, 0];
   // Root may manage an e2d that runs as the user who owns the directory.
-  if (ownUid === 0) trusted.push(around.uid);
-  if (!trusted.includes(around.uid)) throw untrusted(`${folder} is owned by user ${around.uid}`);
-  if ((around.mode & 0o022) !== 0) throw untrusted(`${folder} is writable by other users`);
-  if (!trusted.includes(socket.uid)) throw untrusted(`${path} is owned by user ${socket.uid}`);
-  const token = await readFile(join(folder, 'control.token'), 'utf8').catch(nullIfMissing);
+  if (ownUid === 0) trusted.push(directoryStat.uid);
+  if (!trusted.includes(directoryStat.uid))
+    throw untrustedError(`${directory} is owned by user ${directoryStat.uid}`);
+  if ((directoryStat.mode & 0o022) !== 0)
+    throw untrustedError(`${directory} is writable by other users`);
+  if (!trusted.includes(socket.uid)) throw untrustedError(`${path} is owned by user ${socket.uid}`);
+  const token = await readFile(join(directory, 'control.token'), 'utf8').catch(nullIfMissing);
   return { token: token === null ? null : token.trim() };
 }
 
-function untrusted(why: string): E2dError {
+function untrustedError(why: string): E2dError {
   return new E2dError(
     `The control socket may belong to another user: ${why}. No request was sent.`,
     {

@@ -9,11 +9,16 @@ import type { RemoteNode } from './remote-node.ts';
  * Throws `E2D_TLS_FILE`.
  */
 export function connectTo({ host, port, ca, certificate, key }: RemoteNode): TLSSocket {
-  const shown = { ca, cert: certificate, key, minVersion: 'TLSv1.2' } as const;
+  const tlsOptions = { ca, cert: certificate, key, minVersion: 'TLSv1.2' } as const;
   try {
     // If the CA file held no certificate, Node.js would trust every public CA instead.
     new X509Certificate(ca);
-    return connect({ host, port, ...shown, ...(isIP(host) === 0 ? { servername: host } : {}) });
+    return connect({
+      host,
+      port,
+      ...tlsOptions,
+      ...(isIP(host) === 0 ? { servername: host } : {}),
+    });
   } catch (cause) {
     throw new E2dError(`Cannot load --ca-cert, --client-cert and --client-key: ${textOf(cause)}.`, {
       code: 'E2D_TLS_FILE',

@@ -70,6 +70,6 @@ export async function nodeAddressOf(
 }
 
 /** Names a node in a message: by its path, or by its host and port. */
-export function placeOf(node: NodeAddress): string {
+export function formatNodeAddress(node: NodeAddress): string {
   return typeof node === 'string' ? node : hostPort(node.host, node.port);
 }

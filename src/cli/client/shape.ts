@@ -20,10 +20,10 @@ export type Shape<T> = [T] extends [string]
             ? { readonly listOf: Shape<E> }
             : string extends keyof T
               ? { readonly mapOf: Shape<T[keyof T]> }
-              : { readonly fields: { readonly [K in Always<T>]: Shape<T[K]> } };
+              : { readonly fields: { readonly [K in RequiredKeys<T>]: Shape<T[K]> } };
 
 /** The fields that every version sends. */
-type Always<T> = { [K in keyof T]-?: undefined extends T[K] ? never : K }[keyof T];
+type RequiredKeys<T> = { [K in keyof T]-?: undefined extends T[K] ? never : K }[keyof T];
 
 /** The value of a fact. A field has the shape `scalar` only when its type allows all of these. */
 type Scalar = string | number | boolean | null;
@@ -44,9 +44,9 @@ export const maybeText = { maybe: 'text' } as const;
 export const maybeNumber = { maybe: 'number' } as const;
 
 /** Checks whether a value matches a shape. Extra fields are allowed. */
-export function fits<T>(value: unknown, shape: Shape<T> & AnyShape): value is T {
+export function matchesShape<T>(value: unknown, shape: Shape<T> & AnyShape): value is T {
   try {
-    return fitsAll(value, shape);
+    return matchesAnyShape(value, shape);
   } catch (error) {
     // The value is nested more deeply than anything that e2d sends.
     if (error instanceof RangeError) return false;
@@ -54,19 +54,23 @@ export function fits<T>(value: unknown, shape: Shape<T> & AnyShape): value is T 
   }
 }
 
-function fitsAll(value: unknown, shape: AnyShape): boolean {
+function matchesAnyShape(value: unknown, shape: AnyShape): boolean {
   if (shape === 'text') return typeof value === 'string';
   if (shape === 'number' || shape === 'boolean') return typeof value === shape;
   if (shape === 'scalar') {
     return value === null || ['string', 'number', 'boolean'].includes(typeof value);
   }
-  if (shape === 'state') return typeof value === 'string' || fitsAll(value, { mapOf: 'state' });
-  if ('maybe' in shape) return value === null || fitsAll(value, shape.maybe);
+  if (shape === 'state')
+    return typeof value === 'string' || matchesAnyShape(value, { mapOf: 'state' });
+  if ('maybe' in shape) return value === null || matchesAnyShape(value, shape.maybe);
   if ('listOf' in shape) {
-    return Array.isArray(value) && value.every((element) => fitsAll(element, shape.listOf));
+    return Array.isArray(value) && value.every((element) => matchesAnyShape(element, shape.listOf));
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
   const fields = new Map<string, unknown>(Object.entries(value));
-  if ('mapOf' in shape) return [...fields.values()].every((one) => fitsAll(one, shape.mapOf));
-  return Object.entries(shape.fields).every(([name, field]) => fitsAll(fields.get(name), field));
+  if ('mapOf' in shape)
+    return [...fields.values()].every((one) => matchesAnyShape(one, shape.mapOf));
+  return Object.entries(shape.fields).every(([name, field]) =>
+    matchesAnyShape(fields.get(name), field),
+  );
 }

@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import type { HostEnvironment } from '../../config/host-environment.ts';
-import { harmless, shortened } from '../../errors/shown.ts';
+import { sanitize, truncateText } from '../../errors/shown.ts';
 
 /** Identifies the caller as `ann@db1`. Under sudo, it names the original user instead of root. */
 export function callerOf({ env, userName }: HostEnvironment): string {
-  return shortened(harmless(`${env['SUDO_USER'] || userName}@${hostname()}`), 200);
+  return truncateText(sanitize(`${env['SUDO_USER'] || userName}@${hostname()}`), 200);
 }

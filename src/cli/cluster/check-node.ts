@@ -3,10 +3,10 @@ import { type Finding, warning } from '../../../machines/preflight/finding.ts';
 import { deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
-import { wayTo } from '../client/ask-reports.ts';
+import { controlAddressOf } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Terminal } from '../output/terminal.ts';
-import type { Reached } from './through-quorum.ts';
+import type { QuorumConnection } from './through-quorum.ts';
 
 const answerSchema = z.object({
   findings: z
@@ -21,7 +21,7 @@ const answerSchema = z.object({
     .nullable(),
 });
 
-const checkWithinMs = 11 * 60_000;
+const preflightTimeoutMs = 11 * 60_000;
 
 /**
  * Runs the preflight in the node's e2d, because only it knows its flags, binaries and data. If it
@@ -29,16 +29,20 @@ const checkWithinMs = 11 * 60_000;
  */
 export async function checkNode(
   launches: LaunchPlan,
-  { known: { address, report }, bounds }: Reached,
+  { known: { address, report }, bounds }: QuorumConnection,
   terminal: Terminal,
 ): Promise<readonly Finding[]> {
   const name = report?.node.name ?? 'this node';
-  const options = { timeoutMs: 30_000, signal: deadline(checkWithinMs, bounds.signal) };
+  const options = { timeoutMs: 30_000, signal: deadline(preflightTimeoutMs, bounds.signal) };
   try {
     for (let round = 0; ; round += 1) {
-      const answer = await askNode(wayTo(address), { method: 'preflight', launches }, options);
+      const answer = await askNode(
+        controlAddressOf(address),
+        { method: 'preflight', launches },
+        options,
+      );
       const { findings } = answerSchema.parse(answer);
-      if (findings !== null) return findings.map((finding) => onNode(name, finding));
+      if (findings !== null) return findings.map((finding) => withNodeName(name, finding));
       if (round === 0) terminal.err('Still checking. The node may be downloading etcd.\n');
     }
   } catch (error) {
@@ -54,7 +58,7 @@ export async function checkNode(
 }
 
 /** Scripts know this code from `--wait`, which reported such problems after the restart. */
-function onNode(name: string, finding: Finding): Finding {
+function withNodeName(name: string, finding: Finding): Finding {
   const cause = `Preflight on ${name}: ${finding.cause}`;
   return { ...finding, cause, code: finding.code ?? 'E2D_SETTINGS_REFUSED' };
 }

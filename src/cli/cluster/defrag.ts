@@ -5,7 +5,7 @@ import {
 } from '../../../machines/defrag/defragmentation.ts';
 import type { NodeDisk } from '../../../machines/defrag/disk-space.ts';
 import type { DefragmentationOutcome } from '../../../machines/defrag/outcomes.ts';
-import { isComfortable } from '../../../machines/defrag/quota.ts';
+import { isQuotaUsageLow } from '../../../machines/defrag/quota.ts';
 import { blockersIn, type Finding } from '../../../machines/preflight/finding.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
@@ -16,7 +16,7 @@ import { defragment, measureDatabases, preflightDefragmentation } from '../../de
 import { largestPrefixes } from '../../defrag/largest-prefixes.ts';
 import { describeDefragBlocker } from '../../defrag/report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { ClusterDeps } from '../../etcd/membership/locked-work.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
@@ -26,7 +26,7 @@ import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
 import { selectMember } from './member-meant.ts';
-import { type ClusterCall, inCluster, type Reached } from './through-quorum.ts';
+import { type ClusterCall, inCluster, type QuorumConnection } from './through-quorum.ts';
 
 /** What `--json` prints. */
 interface DefragmentationReport {
@@ -49,30 +49,30 @@ async function defragmentSelected(call: ClusterCall): Promise<void> {
   const { etcd, known, invocation, session } = call;
   const { terminal } = invocation;
   const isJson = isOn('json', invocation);
-  const tell = (lines: readonly string[]) => {
-    if (!isJson) terminal.out(lines.map((line) => `${harmless(line)}\n`).join(''));
+  const print = (lines: readonly string[]) => {
+    if (!isJson) terminal.out(lines.map((line) => `${sanitize(line)}\n`).join(''));
   };
   const report = (found: DefragmentationReport) => {
     if (isJson) terminal.out(`${JSON.stringify(found, null, 2)}\n`);
   };
   const cluster = { own: etcd, endpoints: known.endpoints };
   const databases = await measureDatabases(cluster, session.signal);
-  if (!isJson) tell([...databaseLines(databases), ...(await liveDataLines(call))]);
-  const meant = await selectDatabases(databases, invocation.args, call);
-  if (meant.length === 0) tell(['No member has much space to reclaim. Nothing to do.']);
+  if (!isJson) print([...databaseLines(databases), ...(await liveDataLines(call))]);
+  const selected = await selectDatabases(databases, invocation.args, call);
+  if (selected.length === 0) print(['No member has much space to reclaim. Nothing to do.']);
   const deps = depsOf(call);
-  const findings = meant.length === 0 ? [] : await preflightDefragmentation(meant, deps);
-  const isLast =
-    meant.length === 0 || isOn('dry-run', invocation) || blockersIn(findings).length > 0;
-  if (isLast) report({ databases, done: [], findings });
+  const findings = selected.length === 0 ? [] : await preflightDefragmentation(selected, deps);
+  const stopsAfterPreflight =
+    selected.length === 0 || isOn('dry-run', invocation) || blockersIn(findings).length > 0;
+  if (stopsAfterPreflight) report({ databases, done: [], findings });
   enforcePreflight(findings, terminal.err);
-  if (isLast) return;
-  const question = { sentence: costInWords(meant), word: 'defrag' };
+  if (stopsAfterPreflight) return;
+  const question = { sentence: describeStall(selected), word: 'defrag' };
   await confirmUnlessYes(question, invocation, session.signal);
-  const outcome = await carryOut(meant, deps, tell);
+  const outcome = await runDefragmentation(selected, deps, print);
   report({ databases, done: outcome.members, findings });
-  if (outcome.obstacle !== undefined) throw heldUp(outcome.obstacle);
-  tell(['Done.']);
+  if (outcome.obstacle !== undefined) throw blockedError(outcome.obstacle);
+  print(['Done.']);
 }
 
 function databaseLines(databases: readonly MemberDatabase[]): readonly string[] {
@@ -85,9 +85,9 @@ function databaseLines(databases: readonly MemberDatabase[]): readonly string[] 
 }
 
 /** If live data takes up most of the quota, defragmentation helps only briefly. */
-async function liveDataLines({ etcd, bounds }: Reached): Promise<readonly string[]> {
+async function liveDataLines({ etcd, bounds }: QuorumConnection): Promise<readonly string[]> {
   const room = await etcd.room(bounds).catch(() => null);
-  if (room === null || isComfortable(room)) return [];
+  if (room === null || isQuotaUsageLow(room)) return [];
   const walk = { clock: systemClock, signal: bounds.signal };
   const prefixes = await largestPrefixes(etcd, walk).catch(() => []);
   const [inUse, quota] = [room.inUseBytes, room.quotaBytes].map(formatSize);
@@ -101,31 +101,31 @@ async function liveDataLines({ etcd, bounds }: Reached): Promise<readonly string
 async function selectDatabases(
   databases: readonly MemberDatabase[],
   names: readonly string[],
-  { etcd, bounds, known }: Reached,
+  { etcd, bounds, known }: QuorumConnection,
 ): Promise<readonly MemberDatabase[]> {
   if (names.length === 0) return databases.filter(hasMuchFree);
   const { members } = await etcd.memberList(bounds);
-  const meant = names.map((name) => selectMember(name, members, known));
-  const silent = meant.find(({ id }) => !databases.some(({ memberId }) => memberId === id));
-  if (silent !== undefined) {
-    throw new E2dError(`${memberName(silent)} is unreachable, or is still a learner.`, {
+  const selected = names.map((name) => selectMember(name, members, known));
+  const unreachable = selected.find(({ id }) => !databases.some(({ memberId }) => memberId === id));
+  if (unreachable !== undefined) {
+    throw new E2dError(`${memberName(unreachable)} is unreachable, or is still a learner.`, {
       code: 'E2D_DEFRAG_HELD_UP',
       remedy: 'Nothing was changed. Run "e2d status" to check that member.',
     });
   }
-  return databases.filter(({ memberId }) => meant.some(({ id }) => id === memberId));
+  return databases.filter(({ memberId }) => selected.some(({ id }) => id === memberId));
 }
 
-function costInWords(meant: readonly MemberDatabase[]): string {
-  const longest = formatDuration(longestOf(meant));
-  const [only] = meant;
-  return meant.length === 1
+function describeStall(selected: readonly MemberDatabase[]): string {
+  const longest = formatDuration(longestStallMs(selected));
+  const [only] = selected;
+  return selected.length === 1
     ? `${only?.name} will not serve requests for about ${longest}.`
-    : `${meant.length} members will stop serving requests, one at a time, for up to about ` +
+    : `${selected.length} members will stop serving requests, one at a time, for up to about ` +
         `${longest} each.`;
 }
 
-function longestOf(databases: readonly MemberDatabase[]): number {
+function longestStallMs(databases: readonly MemberDatabase[]): number {
   return Math.max(...databases.map(({ expectedMs }) => expectedMs));
 }
 
@@ -149,26 +149,26 @@ function disksIn(report: StatusReport | null): readonly NodeDisk[] {
   return [{ ...own, liveness: 'alive' }, ...peers];
 }
 
-function carryOut(
-  meant: readonly MemberDatabase[],
+function runDefragmentation(
+  selected: readonly MemberDatabase[],
   deps: ClusterDeps,
-  tell: (lines: readonly string[]) => void,
+  print: (lines: readonly string[]) => void,
 ): Promise<DefragmentationOutcome> {
   return defragment(deps, {
-    memberIds: meant.map(({ memberId }) => memberId),
+    memberIds: selected.map(({ memberId }) => memberId),
     // Stay near the stall that the operator confirmed, although clients keep writing.
-    maxStallMs: 2 * longestOf(meant),
+    maxStallMs: 2 * longestStallMs(selected),
     onBegin: ({ name, expectedMs }) =>
-      tell([`Defragmenting ${name} (about ${formatDuration(expectedMs)}).`]),
+      print([`Defragmenting ${name} (about ${formatDuration(expectedMs)}).`]),
     onDone: ({ name, sizeBytes, laterBytes, stallMs }) =>
-      tell([
+      print([
         `Defragmented ${name} in ${formatDuration(stallMs)}: from ${formatSize(sizeBytes)} to ` +
           `${formatSize(laterBytes)}.`,
       ]),
   });
 }
 
-function heldUp(obstacle: NonNullable<DefragmentationOutcome['obstacle']>): E2dError {
+function blockedError(obstacle: NonNullable<DefragmentationOutcome['obstacle']>): E2dError {
   const command = obstacle.kind === 'refused' ? obstacle.refusal.command : undefined;
   const first = command?.startsWith('e2d ') ? `First run: ${command}` : command;
   return new E2dError(`Defragmentation stopped: ${describeDefragBlocker(obstacle)}.`, {

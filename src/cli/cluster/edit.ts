@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
-import { seatsOf } from '../../../machines/membership/size.ts';
+import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { readOrders } from '../../etcd/membership/member-orders.ts';
+import { readClusterRequests } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
 import { requestSettingsChange } from './order-settings.ts';
 import { flagChange } from './set-settings.ts';
@@ -24,7 +24,7 @@ const documentSchema = z.strictObject({
 });
 
 /** The desired state of the cluster, as the operator edits it. */
-interface Wanted {
+interface ClusterSpec {
   readonly size: number;
   readonly etcd: EtcdSettings['flags'];
 }
@@ -32,9 +32,9 @@ interface Wanted {
 /** Opens the cluster's desired state in an editor, and requests the changes made there. */
 export async function run(invocation: Invocation): Promise<number> {
   return inCluster(invocation, async (call) => {
-    const { record } = await readOrders(call.etcd, call.bounds);
-    const before = { size: seatsOf(record), etcd: lastRequestedSettings(record).flags };
-    const after = await edited(before, editorIn(call.session.environment.env));
+    const { record } = await readClusterRequests(call.etcd, call.bounds);
+    const before = { size: desiredSizeOf(record), etcd: lastRequestedSettings(record).flags };
+    const after = await editSpec(before, editorIn(call.session.environment.env));
     const removed = Object.keys(before.etcd).filter((flag) => !(flag in after.etcd));
     const changes = Object.fromEntries([
       ...removed.map((flag) => [flag, '']),
@@ -51,7 +51,7 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-const head = `# The cluster spec. e2d shows a plan before it applies your changes.
+const headerComment = `# The cluster spec. e2d shows a plan before it applies your changes.
 # "size" is the number of members: 1, 3, 5 or 7. "etcd" holds flags for all members, without "--".
 `;
 
@@ -66,15 +66,15 @@ function editorIn(env: Readonly<Record<string, string | undefined>>): string {
   });
 }
 
-async function edited(before: Wanted, editor: string): Promise<Wanted> {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-edit-'));
+async function editSpec(before: ClusterSpec, editor: string): Promise<ClusterSpec> {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-edit-'));
   try {
-    const path = join(folder, 'cluster.yaml');
-    await writeFile(path, head + stringify(before), { mode: 0o600 });
+    const path = join(directory, 'cluster.yaml');
+    await writeFile(path, headerComment + stringify(before), { mode: 0o600 });
     await openEditor(path, editor);
     return parseDocument(await readFile(path, 'utf8'));
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
@@ -92,7 +92,7 @@ async function openEditor(path: string, editor: string): Promise<void> {
   });
 }
 
-function parseDocument(text: string): Wanted {
+function parseDocument(text: string): ClusterSpec {
   try {
     const { size, etcd } = documentSchema.parse(parse(text));
     const flags = Object.entries(etcd ?? {}).map(([flag, value]) => [flag, String(value)]);

@@ -1,21 +1,21 @@
-import { harmless } from '../../errors/shown.ts';
-import { readOrders } from '../../etcd/membership/member-orders.ts';
+import { sanitize } from '../../errors/shown.ts';
+import { readClusterRequests } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
-import { orderInWords } from './order-in-words.ts';
+import { describeRequest } from './order-in-words.ts';
 import { inCluster } from './through-quorum.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inCluster(invocation, async ({ etcd, bounds, known: { report } }) => {
     const failedOn = report?.cluster.restarts?.refusedBy;
-    const { orders } = await readOrders(etcd, bounds);
+    const { orders } = await readClusterRequests(etcd, bounds);
     const lines =
       orders.length === 0
         ? ['No changes have been requested.']
-        : orders.toReversed().map((order) => orderInWords(order, failedOn));
+        : orders.toReversed().map((order) => describeRequest(order, failedOn));
     const text = isOn('json', invocation)
       ? JSON.stringify(orders, null, 2)
-      : lines.map(harmless).join('\n');
+      : lines.map(sanitize).join('\n');
     invocation.terminal.out(`${text}\n`);
     return 0;
   });

@@ -1,13 +1,13 @@
 import type { Member } from '../../../machines/facts.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { KnownHere } from './through-quorum.ts';
+import type { ClusterContext } from './through-quorum.ts';
 
 /** Finds a member by name. Defaults to this node's own member. Throws `E2D_UNKNOWN_MEMBER`. */
 export function selectMember(
   name: string | undefined,
   members: readonly Member[],
-  { report }: KnownHere,
+  { report }: ClusterContext,
 ): Member {
   const own = report?.etcd.memberId;
   const member = members.find((one) => (name === undefined ? one.id === own : one.name === name));

@@ -1,11 +1,11 @@
 import { checkHazards } from '../../../machines/preflight/versions.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { blockerToCopy } from '../../etcd/membership/shut-out.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { NoVersionPath } from '../../rolling-restart/plan-version.ts';
 import { versionRefused } from '../../rolling-restart/version-refused.ts';
 import { isOn } from '../own-flags.ts';
-import { carryOut, confirmLineage, throwIfNodeWouldRefuse } from '../restore/carry-out.ts';
+import { confirmLineage, executeRestore, throwIfNodeWouldRefuse } from '../restore/carry-out.ts';
 import { checkNode } from './check-node.ts';
 import { type ClusterCall } from './through-quorum.ts';
 
@@ -28,7 +28,7 @@ export async function moveKeys({ from, to, why }: NoVersionPath, call: ClusterCa
     );
   }
   if (restarts !== undefined) throw versionRefused('the previous request is still in progress');
-  const told = [
+  const lines = [
     `${why[0]?.toUpperCase()}${why.slice(1)}. Instead, all keys will be copied into a new etcd ` +
       `${to} cluster on the same nodes.`,
     'Will be lost: users, roles and the history of all keys. Clients must restart their watches.',
@@ -39,10 +39,11 @@ export async function moveKeys({ from, to, why }: NoVersionPath, call: ClusterCa
       `cluster stays unchanged on etcd ${from}. After that, going back requires another copy.`,
   ];
   const { terminal } = invocation;
-  terminal.out(`${told.map(harmless).join('\n')}\n`);
+  terminal.out(`${lines.map(sanitize).join('\n')}\n`);
   const order = { kind: 'goBack', snapshotId: null, lineage, etcdVersion: to } as const;
-  const inEtcd = await blockerToCopy(etcd, bounds);
-  if (inEtcd !== null) throw versionRefused(`${why}, and the keys cannot be copied: ${inEtcd}`);
+  const copyBlocker = await blockerToCopy(etcd, bounds);
+  if (copyBlocker !== null)
+    throw versionRefused(`${why}, and the keys cannot be copied: ${copyBlocker}`);
   await throwIfNodeWouldRefuse(order, invocation, session);
   const launches = { steps: [{ flags: {}, version: to }], isCopy: true };
   const findings = [...(await checkNode(launches, call, terminal)), ...checkHazards(to)];
@@ -50,5 +51,5 @@ export async function moveKeys({ from, to, why }: NoVersionPath, call: ClusterCa
   if (isOn('dry-run', invocation)) return;
   const sentence = `This discards the key history of lineage ${lineage}.`;
   await confirmLineage(lineage, invocation, session, sentence);
-  await carryOut({ order, leftBehind: null }, invocation, session);
+  await executeRestore({ order, leftBehind: null }, invocation, session);
 }

@@ -30,12 +30,12 @@ export class OperatorWatch {
     missing: Finding | null,
     noSpare: Finding | null = null,
   ): void {
-    const own = report && ownWait(report);
+    const own = report && localBlocker(report);
     const hasQuorum = report?.quorum.state === 'held';
     const found =
-      this.#lasting(hasQuorum ? (own ?? clusterWait(report)) : null, confirmMs) ??
-      this.#lasting(own ?? missing, graceMs) ??
-      this.#lasting(noSpare, newMachineMs);
+      this.#persistedFor(hasQuorum ? (own ?? clusterBlocker(report)) : null, confirmMs) ??
+      this.#persistedFor(own ?? missing, graceMs) ??
+      this.#persistedFor(noSpare, newMachineMs);
     if (found === null) return;
     throw new E2dError(`The request cannot continue without an operator. ${found.cause}`, {
       code: 'E2D_NEEDS_OPERATOR',
@@ -43,7 +43,7 @@ export class OperatorWatch {
     });
   }
 
-  #lasting(finding: Finding | null, forMs: number): Finding | null {
+  #persistedFor(finding: Finding | null, forMs: number): Finding | null {
     const nowMs = this.#clock.nowMs();
     const sinceMs = this.#since.get(forMs) ?? nowMs;
     if (finding === null) this.#since.delete(forMs);
@@ -52,15 +52,21 @@ export class OperatorWatch {
   }
 }
 
-function ownWait({ node, waitingFor, needsOperator, peers, next }: StatusReport): Finding | null {
+function localBlocker({
+  node,
+  waitingFor,
+  needsOperator,
+  peers,
+  next,
+}: StatusReport): Finding | null {
   // A node whose member was removed is on standby, and does not block the cluster.
-  const standsBy = node.state.includes('deciding') && peers.some(runsWithQuorum);
-  if (!needsOperator || standsBy) return null;
+  const isStandby = node.state.includes('deciding') && peers.some(runsWithQuorum);
+  if (!needsOperator || isStandby) return null;
   const cause = `${node.name}: ${waitingFor?.sentence ?? next}`.replace(/\.?$/, '.');
   return blocker(cause, adviceText(waitingFor ?? {}) ?? 'Run "e2d status".');
 }
 
-function clusterWait({ pause, peers, members }: StatusReport): Finding | null {
+function clusterBlocker({ pause, peers, members }: StatusReport): Finding | null {
   if (pause?.isEndless) {
     return blocker('The cluster is paused without a time limit.', 'Run "e2d cluster resume".');
   }

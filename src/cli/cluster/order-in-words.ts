@@ -1,11 +1,11 @@
-import type { ClusterOrder } from '../../etcd/membership/member-orders.ts';
+import type { ClusterRequest } from '../../etcd/membership/member-orders.ts';
 
 /**
  * Returns a line such as `2026-12-22T03:40:11.000Z  ann@db1: from 3 to 5 members; under way`.
  * `failedOn` names the nodes where the requested settings failed.
  */
-export function orderInWords(
-  { by, at, what, about, outcome, endedAt = '' }: ClusterOrder,
+export function describeRequest(
+  { by, at, what, about, outcome, endedAt = '' }: ClusterRequest,
   failedOn: readonly string[] = [],
 ): string {
   const hasFailed = about === 'settings' && failedOn.length > 0;
@@ -22,7 +22,7 @@ export function orderInWords(
 
 /** Describes an active request of the same kind, because another operator may have made it. */
 export function describeActiveRequests(
-  orders: readonly ClusterOrder[],
+  orders: readonly ClusterRequest[],
   about?: 'settings',
 ): readonly string[] {
   return orders

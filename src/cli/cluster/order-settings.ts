@@ -2,11 +2,11 @@ import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import {
-  orderSettings,
-  readOrders,
-  type SettingsOrder,
+  readClusterRequests,
+  requestSettings,
+  type SettingsRequest,
 } from '../../etcd/membership/member-orders.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkRestarts } from '../../rolling-restart/preflight/check-request.ts';
@@ -16,14 +16,19 @@ import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
 import { checkNode } from './check-node.ts';
 import { describeActiveRequests } from './order-in-words.ts';
-import { type Awaited, describeRestarts, untilRestarted, withRestarts } from './restarts.ts';
-import { type ClusterCall, type Reached } from './through-quorum.ts';
+import {
+  type AwaitedRequest,
+  describeRestarts,
+  waitForRestarts,
+  withRestarts,
+} from './restarts.ts';
+import { type ClusterCall, type QuorumConnection } from './through-quorum.ts';
 
-export interface Change extends Pick<SettingsOrder, 'what' | 'changed' | 'since'> {
+export interface Change extends Pick<SettingsRequest, 'what' | 'changed' | 'since'> {
   /** Lines that describe the change. They are printed before the list of restarts. */
   readonly told?: readonly string[];
   /** The values to wait for, used to detect a conflicting request. Absent for a plain restart. */
-  readonly awaited?: Omit<Awaited, 'edition'>;
+  readonly awaited?: Omit<AwaitedRequest, 'edition'>;
   /** The confirmation prompt, or null if the change is harmless. */
   readonly question?: string | null;
 }
@@ -38,26 +43,28 @@ export async function requestSettingsChange(
 ): Promise<void> {
   const { etcd, bounds, known, invocation, session } = call;
   const { terminal } = invocation;
-  const { record, orders } = await readOrders(etcd, bounds);
+  const { record, orders } = await readClusterRequests(etcd, bounds);
   const last = lastRequestedSettings(record);
   const changed = await retryOnFailedMembers(change.changed, last, call);
-  const wanted = changed(last, (record.edition ?? 0) + 1);
-  if (JSON.stringify(wanted) === JSON.stringify(last)) {
+  const desired = changed(last, (record.edition ?? 0) + 1);
+  if (JSON.stringify(desired) === JSON.stringify(last)) {
     terminal.out('These are already the desired settings. Nothing was changed.\n');
     if (isOn('wait', invocation)) {
-      await untilRestarted({ ...awaited, edition: record.edition ?? 0 }, call);
+      await waitForRestarts({ ...awaited, edition: record.edition ?? 0 }, call);
     }
     return;
   }
-  const after = { ...record, wantedSettings: wanted };
+  const after = { ...record, wantedSettings: desired };
   const steps = await describeRestarts(after, call);
-  const { version } = wanted;
-  const isOnItsWay = change.since === undefined && version !== record.settings?.version;
+  const { version } = desired;
+  const isVersionChanging = change.since === undefined && version !== record.settings?.version;
   const before = [
     ...describeActiveRequests(orders, 'settings'),
-    ...(isOnItsWay ? [`The change to etcd ${version} continues as part of this request.`] : []),
+    ...(isVersionChanging
+      ? [`The change to etcd ${version} continues as part of this request.`]
+      : []),
   ];
-  terminal.out(`${[...before, ...told, ...steps].map(harmless).join('\n')}\n`);
+  terminal.out(`${[...before, ...told, ...steps].map(sanitize).join('\n')}\n`);
   const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
   const onNode = (plan: LaunchPlan) => checkNode(plan, call, terminal);
   enforcePreflight(await checkRestarts({ before: record, after }, parts, onNode), terminal.err);
@@ -65,19 +72,19 @@ export async function requestSettingsChange(
   if (question !== null) {
     await confirmUnlessYes({ sentence: question, word: 'restart' }, invocation, session.signal);
   }
-  const order = {
+  const changeRequest = {
     ...change,
     changed,
     by: callerOf(session.environment),
     at: systemClock.wallTime(),
   };
-  const ordered = await orderSettings(etcd, order, bounds);
+  const accepted = await requestSettings(etcd, changeRequest, bounds);
   if (!isOn('wait', invocation)) {
     terminal.out('Request accepted. Run "e2d cluster show" to see its progress.\n');
     return;
   }
-  const edition = ordered.record.edition ?? 0;
-  await untilRestarted({ ...awaited, edition }, call);
+  const edition = accepted.record.edition ?? 0;
+  await waitForRestarts({ ...awaited, edition }, call);
   terminal.out('Done.\n');
 }
 
@@ -86,13 +93,13 @@ export async function requestSettingsChange(
  * the members whose etcd failed to start with these settings, since the cause may be fixed.
  */
 async function retryOnFailedMembers(
-  changed: SettingsOrder['changed'],
+  changed: SettingsRequest['changed'],
   last: EtcdSettings,
-  { etcd, bounds, known }: Reached,
-): Promise<SettingsOrder['changed']> {
+  { etcd, bounds, known }: QuorumConnection,
+): Promise<SettingsRequest['changed']> {
   const { refusedBy = [] } = known.report?.cluster.restarts ?? {};
-  const isNews = JSON.stringify(changed(last, 0)) !== JSON.stringify(last);
-  if (isNews || refusedBy.length === 0) return changed;
+  const isChange = JSON.stringify(changed(last, 0)) !== JSON.stringify(last);
+  if (isChange || refusedBy.length === 0) return changed;
   const { members } = await etcd.memberList(bounds);
   const meant = members.filter((member) => refusedBy.includes(memberName(member)));
   return (before, number) => withRestarts(changed(before, number), { meant, members, number });

@@ -1,12 +1,16 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import { byWhom } from '../../../machines/membership/refuse-paused.ts';
+import { describePauseAuthor } from '../../../machines/membership/refuse-paused.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue } from '../../etcd/client/endpoint.ts';
 import { lockKey } from '../../etcd/membership/keys.ts';
 import { parseHolder } from '../../etcd/membership/membership-lock.ts';
-import { type BegunPause, beginPause, type PauseOrder } from '../../etcd/membership/pause.ts';
+import {
+  type BeginPauseResult,
+  beginPause,
+  type PauseRequest,
+} from '../../etcd/membership/pause.ts';
 import type { Invocation } from '../command.ts';
 import { formatAge } from '../output/amounts.ts';
 import { helpOf, ownFlag, refuseBadFlags } from '../own-flags.ts';
@@ -18,31 +22,31 @@ const waitMs = { atMost: 90_000, betweenLooks: 500 };
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
-  const asked = askedFor(invocation);
+  const requested = pauseFromFlags(invocation);
   const { terminal } = invocation;
   return inCluster(invocation, async ({ etcd, bounds, session }) => {
-    const order = { ...asked, by: callerOf(session.environment), at: systemClock.wallTime() };
-    const begun = await beginPause(etcd, order, bounds);
-    terminal.out(harmless(sentenceOn(order, begun)).concat('\n'));
+    const request = { ...requested, by: callerOf(session.environment), at: systemClock.wallTime() };
+    const begun = await beginPause(etcd, request, bounds);
+    terminal.out(sanitize(describePause(request, begun)).concat('\n'));
     if (begun.lock === null) return 0;
     const { node, change } = parseHolder(begun.lock.value);
     terminal.err(
-      harmless(
+      sanitize(
         `Waiting for ${node} to finish an operation that started before the pause: ${change}.`,
       ).concat('\n'),
     );
-    const isOver = await isReleased(etcd, begun.lock, bounds);
+    const isFinished = await waitForLockRelease(etcd, begun.lock, bounds);
     terminal.err(
-      isOver
+      isFinished
         ? 'The operation has finished. e2d will make no further changes.\n'
         : 'The operation may still be running. Check "e2d status" before you start ' +
             'maintenance.\n',
     );
-    return isOver ? 0 : 1;
+    return isFinished ? 0 : 1;
   });
 }
 
-function askedFor(invocation: Invocation): Pick<PauseOrder, 'lastsMs' | 'why'> {
+function pauseFromFlags(invocation: Invocation): Pick<PauseRequest, 'lastsMs' | 'why'> {
   const lastsMs = ownFlag('for', invocation) as number | undefined;
   const why = ownFlag('why', invocation) as string | undefined;
   if (lastsMs !== undefined && why !== undefined) return { lastsMs, why };
@@ -57,20 +61,20 @@ function askedFor(invocation: Invocation): Pick<PauseOrder, 'lastsMs' | 'why'> {
   throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
 }
 
-function sentenceOn({ lastsMs }: PauseOrder, { replaced }: BegunPause): string {
+function describePause({ lastsMs }: PauseRequest, { replaced }: BeginPauseResult): string {
   const paused =
     `The cluster is paused for ${formatAge(lastsMs)}. e2d makes no changes until then, or ` +
     'until you run "e2d cluster resume".';
   if (replaced === null) return paused;
   const left = replaced.leftMs === null ? '' : `, which had ${formatAge(replaced.leftMs)} left`;
-  return `${paused} This replaces the pause ${byWhom(replaced)}${left}.`;
+  return `${paused} This replaces the pause ${describePauseAuthor(replaced)}${left}.`;
 }
 
 /**
  * Waits until the membership lock is released. A node that took it before the pause does not know
  * about the pause. It may still change or restart a member, even the one queried here.
  */
-async function isReleased(
+async function waitForLockRelease(
   etcd: EtcdEndpoint,
   { leaseId }: KeyValue,
   bounds: CallOptions & { readonly signal: AbortSignal },

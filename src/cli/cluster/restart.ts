@@ -9,7 +9,7 @@ import { isOn } from '../own-flags.ts';
 import { selectMember } from './member-meant.ts';
 import { requestSettingsChange } from './order-settings.ts';
 import { withRestarts } from './restarts.ts';
-import { inCluster, type Reached } from './through-quorum.ts';
+import { inCluster, type QuorumConnection } from './through-quorum.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { args } = invocation;
@@ -29,9 +29,9 @@ export async function run(invocation: Invocation): Promise<number> {
 /** Returns what the operator must confirm, or null if the cluster stays available. */
 async function downtimeWarning(
   meant: readonly Member[],
-  { etcd, bounds, known }: Reached,
+  { etcd, bounds, known }: QuorumConnection,
 ): Promise<string | null> {
-  const sight = await probeCluster({ own: etcd, endpoints: known.endpoints }, bounds.signal);
-  const isAvailable = marginDuringRestart(meant, sight) >= 0;
+  const observation = await probeCluster({ own: etcd, endpoints: known.endpoints }, bounds.signal);
+  const isAvailable = marginDuringRestart(meant, observation) >= 0;
   return isAvailable ? null : 'The cluster may be unavailable during the restart.';
 }

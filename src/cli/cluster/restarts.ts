@@ -5,36 +5,36 @@ import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.t
 import { leaderStatus, memberName, votersOf } from '../../../machines/quorum.ts';
 import {
   lastRequestedSettings,
-  markOf,
   nextSettings,
+  settingsHash,
 } from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { probeCluster } from '../../etcd/membership/hand-over.ts';
-import { readOrders } from '../../etcd/membership/member-orders.ts';
+import { readClusterRequests } from '../../etcd/membership/member-orders.ts';
 import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
-import { type ClusterCall, type Reached } from './through-quorum.ts';
+import { type ClusterCall, type QuorumConnection } from './through-quorum.ts';
 
 /** Describes which members restart for the requested settings, in what order, and at what risk. */
 export async function describeRestarts(
   record: ClusterRecord,
-  { etcd, bounds, known: { endpoints } }: Reached,
+  { etcd, bounds, known: { endpoints } }: QuorumConnection,
 ): Promise<readonly string[]> {
   const { members, statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
   const { settings = { flags: {} } } = record;
   const next = nextSettings(record);
-  const due = members.filter(({ id }) => markOf(next, id) !== markOf(settings, id));
+  const due = members.filter(({ id }) => settingsHash(next, id) !== settingsHash(settings, id));
   const leaderId = leaderStatus(statuses)?.memberId;
-  const leads = ({ id }: Member) => Number(id === leaderId);
+  const leaderRank = ({ id }: Member) => Number(id === leaderId);
   if (due.length === 0) return ['Members will restart one at a time.'];
-  const names = due.toSorted((a, b) => leads(a) - leads(b)).map(memberName);
+  const names = due.toSorted((a, b) => leaderRank(a) - leaderRank(b)).map(memberName);
   const voters = votersOf(members);
   const margin = marginDuringRestart(due, { members, statuses });
-  const whileAway =
+  const impact =
     margin < 0
       ? 'the cluster has no quorum and cannot accept writes'
       : `the cluster tolerates ${margin > 0 ? margin : 'no'} further ` +
@@ -42,7 +42,7 @@ export async function describeRestarts(
   const risk =
     voters.length === 1
       ? 'It is the only member, so the cluster will be briefly unavailable'
-      : `During each restart, ${whileAway}`;
+      : `During each restart, ${impact}`;
   const isInSteps = JSON.stringify(next) !== JSON.stringify(lastRequestedSettings(record));
   return [
     'etcd will restart on ' +
@@ -74,10 +74,10 @@ export function withRestarts(
   return { ...before, restarts: Object.fromEntries(restarts) };
 }
 
-const lookEveryMs = 1_000;
+const pollIntervalMs = 1_000;
 
 /** The request that `--wait` waits for. */
-export interface Awaited {
+export interface AwaitedRequest {
   /** The request number. */
   readonly edition: number;
   /** The flags that the request changes. An empty value unsets a flag. */
@@ -89,21 +89,24 @@ export interface Awaited {
  * Shows progress until every member runs with the requested settings, or until another request
  * changes one of the flags. The request continues even if this command exits.
  */
-export async function untilRestarted(
-  { edition, flags = {}, version }: Awaited,
+export async function waitForRestarts(
+  { edition, flags = {}, version }: AwaitedRequest,
   { known: { everywhere, askAgain }, bounds, invocation: { terminal } }: ClusterCall,
 ): Promise<void> {
-  let told = '';
+  let lastMessage = '';
   const watch = new OperatorWatch();
   const lock = new LockWatch(terminal.err);
   for (;;) {
-    const orders = everywhere.map((etcd) => readOrders(etcd, bounds));
+    const orders = everywhere.map((etcd) => readClusterRequests(etcd, bounds));
     const found = await Promise.any(orders).catch(() => null);
     if (found !== null) {
       const now = lastRequestedSettings(found.record);
       refuseReplaced(flags, now.flags);
       if (version !== undefined && now.version !== version) {
-        throw replaced(`etcd ${now.version ?? 'at its previous version'}`, `etcd ${version}`);
+        throw supersededError(
+          `etcd ${now.version ?? 'at its previous version'}`,
+          `etcd ${version}`,
+        );
       }
       if (found.record.wantedSettings === undefined) return;
     }
@@ -112,20 +115,20 @@ export async function untilRestarted(
     const isPaused = (report?.pause ?? null) !== null;
     if (restarts !== undefined && restarts.edition >= edition) {
       const { done, left, refusedBy, obstacle } = restarts;
-      if (refusedBy.length > 0) throw refused(restarts);
+      if (refusedBy.length > 0) throw settingsRefusedError(restarts);
       const blocker = isPaused ? 'paused until you run "e2d cluster resume"' : obstacle;
-      const sentence = [
+      const message = [
         `${done.length} of ${done.length + left.length} members updated`,
         ...(left.length === 0 ? [] : [`remaining: ${left.join(', ')}`]),
         ...(blocker === undefined ? [] : [blocker]),
       ].join('; ');
       const isKnown = done.length + left.length > 0;
-      if (isKnown && sentence !== told) terminal.err(harmless(sentence).concat('\n'));
-      if (isKnown) told = sentence;
+      if (isKnown && message !== lastMessage) terminal.err(sanitize(message).concat('\n'));
+      if (isKnown) lastMessage = message;
     }
     watch.check(report, unmanagedMember(report));
     await lock.check(everywhere, bounds);
-    await pause(lookEveryMs, systemClock, bounds.signal).catch(() => {
+    await pause(pollIntervalMs, systemClock, bounds.signal).catch(() => {
       throw new E2dError('Stopped waiting. The restarts continue in the background.', {
         code: 'E2D_INTERRUPTED',
         remedy: 'Run "e2d cluster show" to see the progress.',
@@ -139,10 +142,10 @@ function refuseReplaced(flags: EtcdSettings['flags'], now: EtcdSettings['flags']
   if (others.length === 0) return;
   const only = (some: EtcdSettings['flags']) =>
     describeEtcdFlags(Object.fromEntries(others.map((flag) => [flag, some[flag] ?? ''])));
-  throw replaced(`etcd with ${only(now)}`, `etcd with ${only(flags)}`);
+  throw supersededError(`etcd with ${only(now)}`, `etcd with ${only(flags)}`);
 }
 
-function replaced(now: string, before: string): E2dError {
+function supersededError(now: string, before: string): E2dError {
   return new E2dError(`Another request replaced yours: it asks for ${now} instead of ${before}.`, {
     code: 'E2D_SUPERSEDED',
     remedy: 'Run "e2d cluster history" to see who made it.',
@@ -156,10 +159,10 @@ export function describeEtcdFlags(flags: EtcdSettings['flags']): string {
 }
 
 /** An earlier e2d reports only the names of the members that fell back. */
-function refused({ refusedBy, fallbacks, advice }: RestartReport): E2dError {
+function settingsRefusedError({ refusedBy, fallbacks, advice }: RestartReport): E2dError {
   const cause = fallbacks?.join(' ') ?? 'Run "e2d status" there for the cause.';
   return new E2dError(
-    harmless(`etcd failed to start with these settings on ${joinWithAnd(refusedBy)}. ${cause}`),
+    sanitize(`etcd failed to start with these settings on ${joinWithAnd(refusedBy)}. ${cause}`),
     { code: 'E2D_SETTINGS_REFUSED', remedy: advice ?? 'Change them with "e2d cluster set".' },
   );
 }

@@ -1,5 +1,5 @@
-import { byWhom } from '../../../machines/membership/refuse-paused.ts';
-import { harmless } from '../../errors/shown.ts';
+import { describePauseAuthor } from '../../../machines/membership/refuse-paused.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { endPause } from '../../etcd/membership/pause.ts';
 import type { Invocation } from '../command.ts';
 import { inCluster } from './through-quorum.ts';
@@ -10,8 +10,8 @@ export async function run(invocation: Invocation): Promise<number> {
     const sentence =
       ended === null
         ? 'The cluster is not paused.'
-        : `The pause ${byWhom(ended)} has ended. e2d manages the cluster again.`;
-    invocation.terminal.out(`${harmless(sentence)}\n`);
+        : `The pause ${describePauseAuthor(ended)} has ended. e2d manages the cluster again.`;
+    invocation.terminal.out(`${sanitize(sentence)}\n`);
     return 0;
   });
 }

@@ -1,16 +1,19 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
-import { inOrder, lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
+import {
+  lastRequestedSettings,
+  sortFlags,
+} from '../../../machines/rolling-restart/next-settings.ts';
 import { refuseQuota, refuseSettings } from '../../../machines/rolling-restart/refuse-settings.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { defaultFlags } from '../../etcd/flags/default-flags.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
 import { probeCluster } from '../../etcd/membership/hand-over.ts';
-import { readOrders } from '../../etcd/membership/member-orders.ts';
+import { readClusterRequests } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import { type Change } from './order-settings.ts';
 import { describeEtcdFlags } from './restarts.ts';
-import { type ClusterCall, type Reached } from './through-quorum.ts';
+import { type ClusterCall, type QuorumConnection } from './through-quorum.ts';
 
 type Flags = EtcdSettings['flags'];
 
@@ -23,7 +26,7 @@ const defaultQuota = ofQuota?.value ?? '0';
  * `E2D_BAD_CONFIG`.
  */
 export async function flagChange(changes: Flags, call: ClusterCall): Promise<Change> {
-  const { record } = await readOrders(call.etcd, call.bounds);
+  const { record } = await readClusterRequests(call.etcd, call.bounds);
   const flags = withChanges(lastRequestedSettings(record).flags, changes);
   const quota = changes[quotaFlag];
   // Unsetting the quota restores e2d's default.
@@ -38,14 +41,18 @@ export async function flagChange(changes: Flags, call: ClusterCall): Promise<Cha
   return { what, changed, awaited: { flags: changes } };
 }
 
-async function largestDatabase({ etcd, bounds, known: { endpoints } }: Reached): Promise<number> {
+async function largestDatabase({
+  etcd,
+  bounds,
+  known: { endpoints },
+}: QuorumConnection): Promise<number> {
   const { statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
   return Math.max(0, ...Object.values(statuses).map(({ dbSizeBytes }) => dbSizeBytes));
 }
 
 function withChanges(flags: Flags, changes: Flags): Flags {
   const all = Object.entries({ ...flags, ...changes });
-  return inOrder(Object.fromEntries(all.filter(([, value]) => value !== '')));
+  return sortFlags(Object.fromEntries(all.filter(([, value]) => value !== '')));
 }
 
 function refuseBadSettings(flags: Flags, ofQuota: string | null, { command }: Invocation): void {
@@ -53,7 +60,7 @@ function refuseBadSettings(flags: Flags, ofQuota: string | null, { command }: In
   const refusal = refuseSettings(flags) ?? ofQuota;
   const problems = [...extraArgumentProblems(args), ...(refusal === null ? [] : [refusal])];
   if (problems.length > 0) {
-    const sentences = problems.map((one) => `${one}.`);
-    throw badConfig({ problems: sentences, warnings: [] }, helpOf(command));
+    const messages = problems.map((one) => `${one}.`);
+    throw badConfig({ problems: messages, warnings: [] }, helpOf(command));
   }
 }

@@ -1,17 +1,17 @@
 import type { ClusterDesiredState } from '../../../machines/cluster-orders.ts';
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
 import { planSize, type SizePlan, type SizeStep } from '../../../machines/membership/plan-size.ts';
-import { seatsOf } from '../../../machines/membership/size.ts';
+import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import { blocker, type Finding } from '../../../machines/preflight/finding.ts';
 import { learnersOf, memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { probeCluster } from '../../etcd/membership/hand-over.ts';
-import { orderSize, readOrders } from '../../etcd/membership/member-orders.ts';
+import { readClusterRequests, requestResize } from '../../etcd/membership/member-orders.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkSize } from '../../rolling-restart/preflight/check-request.ts';
 import { countOf } from '../output/amounts.ts';
@@ -22,53 +22,53 @@ import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch } from './operator-watch.ts';
 import { describeActiveRequests } from './order-in-words.ts';
 import { standingBy } from './standing-by.ts';
-import { type Bounds, type ClusterCall, type Reached } from './through-quorum.ts';
+import { type Bounds, type ClusterCall, type QuorumConnection } from './through-quorum.ts';
 
 /** Requests a cluster size: shows the steps, asks for confirmation, and waits with `--wait`. */
 export async function setSize(size: number, call: ClusterCall): Promise<void> {
   const { etcd, bounds, known, invocation, session } = call;
   const { terminal } = invocation;
-  const { record, orders } = await readOrders(etcd, bounds);
+  const { record, orders } = await readClusterRequests(etcd, bounds);
   const plan = await planFor({ ...record, wantedSize: size }, call);
   const steps = [...describeActiveRequests(orders), ...describeSizePlan(plan)];
-  terminal.out(steps.map(harmless).join('\n').concat('\n'));
+  terminal.out(steps.map(sanitize).join('\n').concat('\n'));
   const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
   enforcePreflight(await checkSize(size, record, parts), terminal.err);
   if (isOn('dry-run', invocation)) return;
-  if (plan.steps.length > 0 || seatsOf(record) !== size) {
+  if (plan.steps.length > 0 || desiredSizeOf(record) !== size) {
     const sentence = `The cluster will be resized to ${countOf(size, 'member')}.`;
     await confirmUnlessYes({ sentence, word: String(size) }, invocation, session.signal);
     const by = callerOf(session.environment);
-    const order = { by, size, at: systemClock.wallTime(), seen: { record, orders } };
-    await orderSize(etcd, order, bounds);
+    const changeRequest = { by, size, at: systemClock.wallTime(), seen: { record, orders } };
+    await requestResize(etcd, changeRequest, bounds);
     terminal.out('Request accepted. Run "e2d cluster show" to see its progress.\n');
   }
-  if (isOn('wait', invocation)) await untilReached(size, call);
+  if (isOn('wait', invocation)) await waitForSize(size, call);
 }
 
 /** Checks the size up front, so that a command that also changes settings does not stop halfway. */
-export async function refuseBlockedSize(size: number, { etcd, bounds, known }: Reached) {
-  const { record } = await readOrders(etcd, bounds);
+export async function refuseBlockedSize(size: number, { etcd, bounds, known }: QuorumConnection) {
+  const { record } = await readClusterRequests(etcd, bounds);
   const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
   enforcePreflight(await checkSize(size, record, parts));
 }
 
 async function planFor(
   size: ClusterDesiredState,
-  { etcd, bounds, known: { endpoints, report } }: Reached,
+  { etcd, bounds, known: { endpoints, report } }: QuorumConnection,
 ): Promise<SizePlan> {
   const { members, statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
-  const sight = { ...size, members, statuses, peers: [], places: report?.members ?? [] };
-  return planSize(sight, standingBy(report, members, size));
+  const observation = { ...size, members, statuses, peers: [], places: report?.members ?? [] };
+  return planSize(observation, standingBy(report, members, size));
 }
 
 function describeSizePlan({ members, margin, steps }: SizePlan): readonly string[] {
-  const now = `The cluster has ${membersInWords(members, margin)}.`;
+  const now = `The cluster has ${describeMembers(members, margin)}.`;
   if (steps.length === 0) return [`${now} That is already the desired size.`];
   const missing = steps.filter(({ name }) => name === null).length;
   return [
     now,
-    ...steps.map((step, at) => `  ${at + 1}. ${stepInWords(step)}`),
+    ...steps.map((step, at) => `  ${at + 1}. ${describeStep(step)}`),
     ...(missing === 0
       ? []
       : [
@@ -78,44 +78,46 @@ function describeSizePlan({ members, margin, steps }: SizePlan): readonly string
   ];
 }
 
-function stepInWords({ kind, name, members, margin }: SizeStep): string {
-  return `${name ?? 'a new node'} ${kind}: ${membersInWords(members, margin)}`;
+function describeStep({ kind, name, members, margin }: SizeStep): string {
+  return `${name ?? 'a new node'} ${kind}: ${describeMembers(members, margin)}`;
 }
 
-function membersInWords(members: number, margin: number): string {
+function describeMembers(members: number, margin: number): string {
   const count = countOf(members, 'member');
   if (margin < 0) return `${count} (no quorum)`;
   return `${count} (tolerates ${countOf(margin, 'failure')})`;
 }
 
-const lookEveryMs = 1_000;
+const pollIntervalMs = 1_000;
 
 /** Shows each step as it completes. The request continues even if this command exits. */
-async function untilReached(
+async function waitForSize(
   size: number,
-  { known: { everywhere: asked, askAgain }, bounds, invocation: { terminal } }: ClusterCall,
+  { known: { everywhere: clients, askAgain }, bounds, invocation: { terminal } }: ClusterCall,
 ): Promise<void> {
-  let told = '';
+  let lastMessage = '';
   const watch = new OperatorWatch();
   const lock = new LockWatch(terminal.err);
   for (;;) {
     // Query every member, because any of them may be the one that is removed.
-    const found = await Promise.any(asked.map((etcd) => look(etcd, bounds))).catch(() => null);
+    const found = await Promise.any(clients.map((etcd) => readMembership(etcd, bounds))).catch(
+      () => null,
+    );
     if (found !== null) {
       const { record, members } = found;
-      if (seatsOf(record) !== size) throw replaced(size, seatsOf(record));
+      if (desiredSizeOf(record) !== size) throw supersededError(size, desiredSizeOf(record));
       const names = members.map(memberName).toSorted().join(', ');
       const learner = learnersOf(members).map(memberName);
       const joining = learner.length === 0 ? '' : `; ${learner.join()} is catching up`;
       const sentence = `${members.length} of ${countOf(size, 'member')}: ${names}${joining}`;
-      if (sentence !== told) terminal.err(harmless(sentence).concat('\n'));
-      told = sentence;
+      if (sentence !== lastMessage) terminal.err(sanitize(sentence).concat('\n'));
+      lastMessage = sentence;
       if (record.requiredSize === size && record.wantedSize === undefined) return;
     }
     const report = await askAgain();
     watch.check(report, null, found && report && missingNode(found, report));
-    await lock.check(asked, bounds);
-    await pause(lookEveryMs, systemClock, bounds.signal).catch(() => {
+    await lock.check(clients, bounds);
+    await pause(pollIntervalMs, systemClock, bounds.signal).catch(() => {
       throw new E2dError('Stopped waiting. The resize continues in the background.', {
         code: 'E2D_INTERRUPTED',
         remedy:
@@ -130,7 +132,7 @@ function missingNode(
   { record, members }: { readonly record: ClusterRecord; readonly members: readonly Member[] },
   report: StatusReport,
 ): Finding | null {
-  const size = seatsOf(record);
+  const size = desiredSizeOf(record);
   if (members.length >= size || learnersOf(members).length > 0) return null;
   if (standingBy(report, members, record).length > 0) return null;
   return blocker(
@@ -139,12 +141,12 @@ function missingNode(
   );
 }
 
-async function look(etcd: EtcdEndpoint, bounds: Bounds) {
-  const { record } = await readOrders(etcd, bounds);
+async function readMembership(etcd: EtcdEndpoint, bounds: Bounds) {
+  const { record } = await readClusterRequests(etcd, bounds);
   return { record, members: (await etcd.memberList(bounds)).members };
 }
 
-function replaced(size: number, wanted: number): E2dError {
+function supersededError(size: number, wanted: number): E2dError {
   return new E2dError(
     `Another request replaced yours: it asks for ${wanted} members instead of ${size}.`,
     {

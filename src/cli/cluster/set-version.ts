@@ -55,12 +55,12 @@ function describeRollback(from: string, to: string): readonly string[] {
         'normal upgrade.',
     ];
   }
-  const way =
+  const rollback =
     'versions' in versionPathBetween(to, from, newestOf)
       ? `you can still downgrade to ${before}`
       : 'etcd cannot downgrade in place: restore a snapshot to go back';
   return [
     `Until the last member runs ${after}, the upgrade stops if a member fails to run it. After ` +
-      `that, ${way}.`,
+      `that, ${rollback}.`,
   ];
 }

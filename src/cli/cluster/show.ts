@@ -1,40 +1,43 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import type { Member } from '../../../machines/facts.ts';
-import { seatsOf } from '../../../machines/membership/size.ts';
+import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
-import { harmless } from '../../errors/shown.ts';
-import { type OrderedMembers, readOrders } from '../../etcd/membership/member-orders.ts';
+import { sanitize } from '../../errors/shown.ts';
+import {
+  type RecordWithRequests,
+  readClusterRequests,
+} from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
 import { isOn } from '../own-flags.ts';
-import { orderInWords } from './order-in-words.ts';
+import { describeRequest } from './order-in-words.ts';
 import { inCluster } from './through-quorum.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inCluster(invocation, async ({ etcd: own, bounds, known }) => {
-    const ordered = await readOrders(own, bounds);
+    const desired = await readClusterRequests(own, bounds);
     const { members } = await own.memberList(bounds);
     const names = members.map(memberName).toSorted();
-    const { requiredSize, wantedSize = null } = ordered.record;
-    const { flags: etcd, version } = lastRequestedSettings(ordered.record);
+    const { requiredSize, wantedSize = null } = desired.record;
+    const { flags: etcd, version } = lastRequestedSettings(desired.record);
     const restarts = known.report?.cluster.restarts ?? null;
     const sizes = { requiredSize, wantedSize };
-    const told = { etcd, etcdVersion: version ?? null, restarts, orders: ordered.orders };
+    const told = { etcd, etcdVersion: version ?? null, restarts, orders: desired.orders };
     const report = { ...sizes, members: names, ...told };
     const text = isOn('json', invocation)
       ? JSON.stringify(report, null, 2)
       : [
-          ...inWords(ordered, members),
+          ...describeSize(desired, members),
           ...(version === undefined ? [] : [`Desired etcd version: ${version}.`]),
-          ...etcdInWords(report),
-          ...ordered.orders
+          ...describeSettings(report),
+          ...desired.orders
             .slice(-5)
             .toReversed()
-            .map((order) => orderInWords(order, restarts?.refusedBy)),
+            .map((order) => describeRequest(order, restarts?.refusedBy)),
         ]
-          .map(harmless)
+          .map(sanitize)
           .join('\n');
     invocation.terminal.out(`${text}\n`);
     return 0;
@@ -42,9 +45,12 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /** Describes the desired and actual cluster size. BOSH drain scripts match ", and has 1: ". */
-export function inWords({ record }: OrderedMembers, members: readonly Member[]): readonly string[] {
+export function describeSize(
+  { record }: RecordWithRequests,
+  members: readonly Member[],
+): readonly string[] {
   const names = members.map(memberName).toSorted();
-  const size = seatsOf(record);
+  const size = desiredSizeOf(record);
   const missing = size - names.length;
   const progress =
     record.wantedSize === undefined
@@ -58,7 +64,7 @@ export function inWords({ record }: OrderedMembers, members: readonly Member[]):
   return [`${progress}, and has ${names.length}: ${names.join(', ')}${steps}.${told}`];
 }
 
-function etcdInWords({
+function describeSettings({
   etcd,
   restarts,
 }: {

@@ -6,11 +6,11 @@ import {
 import { memberName } from '../../../machines/quorum.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import {
   type EtcdCluster,
-  type HandedOver,
   handOver,
+  type LeadershipTransferResult,
   probeCluster,
 } from '../../etcd/membership/hand-over.ts';
 import type { Invocation } from '../command.ts';
@@ -47,35 +47,35 @@ async function switchOver(
 ): Promise<void> {
   const { terminal } = invocation;
   const isJson = isOn('json', invocation);
-  const tell = (sentence: string, report?: SwitchoverReport) => {
-    if (!isJson) terminal.out(`${harmless(sentence)}\n`);
+  const print = (sentence: string, report?: SwitchoverReport) => {
+    if (!isJson) terminal.out(`${sanitize(sentence)}\n`);
     else if (report !== undefined) terminal.out(`${JSON.stringify(report, null, 2)}\n`);
   };
-  const wanted = ownFlag('to', invocation) as string | undefined;
+  const target = ownFlag('to', invocation) as string | undefined;
   const seen = await probeCluster(cluster, signal);
-  const decision = decideSwitchover(seen, wanted ?? null);
-  if (decision.kind === 'refused') throw refused(decision);
+  const decision = decideSwitchover(seen, target ?? null);
+  if (decision.kind === 'refused') throw refusedError(decision);
   const from = memberName(decision.leader);
   if (decision.kind === 'leadsAlready') {
-    tell(`${from} is already the leader.`, { from, to: from, leader: from, leaderlessMs: null });
+    print(`${from} is already the leader.`, { from, to: from, leader: from, leaderlessMs: null });
     return;
   }
   const to = memberName(decision.to);
   if (isOn('dry-run', invocation)) {
     const report = { from, to, leader: from, leaderlessMs: null };
-    tell(`Would transfer leadership from ${from} to ${to}.`, report);
+    print(`Would transfer leadership from ${from} to ${to}.`, report);
     return;
   }
-  tell(`Transferring leadership from ${from} to ${to}.`);
-  const order = { seen, from: decision.leader.id, to: decision.to.id };
-  const outcome = await handOver(order, { ...cluster, clock: systemClock, signal });
+  print(`Transferring leadership from ${from} to ${to}.`);
+  const request = { seen, from: decision.leader.id, to: decision.to.id };
+  const outcome = await handOver(request, { ...cluster, clock: systemClock, signal });
   const leader = seen.members.find(({ id }) => id === outcome.leaderId);
   // Without --to, any new leader counts as success.
-  const isDone = wanted === undefined ? order.from !== leader?.id : order.to === leader?.id;
-  if (leader === undefined || !isDone) throw failed({ from, to, leader, outcome });
+  const isDone = target === undefined ? request.from !== leader?.id : request.to === leader?.id;
+  if (leader === undefined || !isDone) throw failedError({ from, to, leader, outcome });
   const { leaderlessMs } = outcome;
   const now = memberName(leader);
-  tell(`Done: ${now} is the leader. Observed time without a leader: at most ${leaderlessMs} ms.`, {
+  print(`Done: ${now} is the leader. Observed time without a leader: at most ${leaderlessMs} ms.`, {
     from,
     to,
     leader: now,
@@ -83,7 +83,7 @@ async function switchOver(
   });
 }
 
-function refused({ obstacle, sentence, remedy }: SwitchoverRefusal): E2dError {
+function refusedError({ obstacle, sentence, remedy }: SwitchoverRefusal): E2dError {
   return obstacle === 'unknownMember'
     ? new E2dError(sentence, { code: 'E2D_UNKNOWN_MEMBER', remedy })
     : new E2dError(sentence, { code: 'E2D_SWITCHOVER_REFUSED', remedy });
@@ -93,10 +93,10 @@ interface Failure {
   readonly from: string;
   readonly to: string;
   readonly leader: Member | undefined;
-  readonly outcome: HandedOver;
+  readonly outcome: LeadershipTransferResult;
 }
 
-function failed({ from, to, leader, outcome: { fault } }: Failure): E2dError {
+function failedError({ from, to, leader, outcome: { fault } }: Failure): E2dError {
   const why = fault === null ? '' : ` (${fault.message})`;
   const sentence =
     leader === undefined

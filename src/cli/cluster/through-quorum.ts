@@ -19,7 +19,7 @@ export interface Bounds {
 }
 
 /** What else the command knows about the cluster. */
-export interface KnownHere {
+export interface ClusterContext {
   readonly endpoints: EndpointPool;
   /** All members that can be queried, this node's first. Any of them may be removed meanwhile. */
   readonly everywhere: readonly EtcdEndpoint[];
@@ -31,14 +31,14 @@ export interface KnownHere {
 }
 
 /** A connection to a member that has quorum, shared by the steps of one command. */
-export interface Reached {
+export interface QuorumConnection {
   readonly etcd: EtcdEndpoint;
   readonly bounds: Bounds;
-  readonly known: KnownHere;
+  readonly known: ClusterContext;
 }
 
 /** Everything that a command needs to read or change the cluster. */
-export interface ClusterCall extends Reached {
+export interface ClusterCall extends QuorumConnection {
   readonly invocation: Invocation;
   readonly session: Session;
 }
@@ -67,40 +67,40 @@ async function throughQuorum(
   return withOwnCluster(invocation, session, async ({ own, endpoints }, node) => {
     const askAgain = async () => (await node()).report;
     const { report, address, clusterId: remembered } = await node();
-    const { clientUrls, ...told } = placesIn(report);
+    const { clientUrls, ...reported } = clusterEndpointsOf(report);
     // S22: a different etcd may answer at this node's address.
-    const clusterId = told.clusterId ?? remembered;
-    const faults: unknown[] = [];
+    const clusterId = reported.clusterId ?? remembered;
+    const errors: unknown[] = [];
     const everywhere = [...new Set([own.url, ...clientUrls])].map((url) => endpoints.at(url));
     for (const etcd of everywhere) {
-      const asked = requireQuorumOf(clusterId, etcd, { ...bounds, timeoutMs: 2_000 });
-      const fault = await asked.then(
+      const quorumCheck = requireQuorumOf(clusterId, etcd, { ...bounds, timeoutMs: 2_000 });
+      const failure = await quorumCheck.then(
         () => null,
         (problem: unknown) => ({ problem }),
       );
       bounds.signal.throwIfAborted();
-      if (fault === null) {
+      if (failure === null) {
         const known = { endpoints, everywhere, report, address, askAgain };
         return work({ etcd, bounds, known, invocation, session });
       }
-      faults.push(fault.problem);
+      errors.push(failure.problem);
     }
     if (report === null && clusterId === null) throw noLocalNodeError(own.url);
     // Without the CA no handshake can succeed, so even a timeout says nothing about quorum.
     const lacksCa = isSecure(own.url) && session.values['ca-cert'] === undefined;
-    const answers = lacksCa ? [] : faults.filter((fault) => !isAccessError(fault));
-    throw answers.length === 0 ? withoutAccess(faults[0]) : withoutQuorum(answers[0]);
+    const quorumErrors = lacksCa ? [] : errors.filter((failure) => !isAccessError(failure));
+    throw quorumErrors.length === 0 ? noAccessError(errors[0]) : noQuorumError(quorumErrors[0]);
   });
 }
 
-interface Places {
+interface ClusterEndpoints {
   /** Null if unknown. */
   readonly clusterId: ClusterId | null;
   readonly clientUrls: readonly string[];
 }
 
 /** Returns the other client URLs of a node's cluster. A new node uses the cluster that it sees. */
-function placesIn(report: StatusReport | null): Places {
+function clusterEndpointsOf(report: StatusReport | null): ClusterEndpoints {
   if (report === null) return { clusterId: null, clientUrls: [] };
   const running = report.peers.filter(runsWithQuorum);
   const seen = report.cluster.id === null ? running.map((peer) => peer.clusterId) : [];
@@ -122,11 +122,11 @@ function noLocalNodeError(url: string): E2dError {
 
 /** A failed connection or a rejected user says nothing about quorum. */
 function isAccessError(problem: unknown): boolean {
-  const fault = toEtcdFault(problem);
-  return fault.code === 'unavailable' || isEtcdAuthError(fault);
+  const failure = toEtcdFault(problem);
+  return failure.code === 'unavailable' || isEtcdAuthError(failure);
 }
 
-function withoutAccess(cause: unknown): E2dError {
+function noAccessError(cause: unknown): E2dError {
   return new E2dError(`Cannot access etcd on any member: ${textOf(cause)}.`, {
     code: 'E2D_ETCD_FAILED',
     remedy:
@@ -136,7 +136,7 @@ function withoutAccess(cause: unknown): E2dError {
   });
 }
 
-function withoutQuorum(cause: unknown): E2dError {
+function noQuorumError(cause: unknown): E2dError {
   return new E2dError(
     `The cluster cannot accept writes, because no member has quorum: ${textOf(cause)}.`,
     {

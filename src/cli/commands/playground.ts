@@ -10,7 +10,7 @@ import type { FeedLine } from '../../playground/feed.ts';
 import { partitionBlocker } from '../../playground/network.ts';
 import { play } from '../../playground/play.ts';
 import { Playground, type PlaygroundOptions } from '../../playground/playground.ts';
-import { clearLeftovers } from '../../playground/sandbox.ts';
+import { removeStaleSandboxes } from '../../playground/sandbox.ts';
 import { stories } from '../../playground/stories.ts';
 import type { ScriptName } from '../../playground/story-names.ts';
 import { scriptNames } from '../../playground/story-names.ts';
@@ -32,8 +32,8 @@ export async function run(invocation: Invocation): Promise<number> {
   const script = scriptNames.find((name) => name === ownFlag('script', invocation));
   const { stop, release } = listenForStop();
   // Closing the terminal must not leave a cluster running.
-  const terminalEnd = listenForHangUp();
-  const { hangUp } = terminalEnd;
+  const hangUpListener = listenForHangUp();
+  const { hangUp } = hangUpListener;
   const signal = anySignal([stop.orderly, hangUp.signal]);
   try {
     // This also validates the flags before anything else happens.
@@ -42,25 +42,25 @@ export async function run(invocation: Invocation): Promise<number> {
     const size = Number(ownFlag('nodes', invocation));
     const given = ownFlag('keep', invocation);
     const keep = typeof given === 'string' ? resolve(given) : null;
-    if (script !== undefined && size < minStoryNodes) throw tooSmall(size);
-    if (script !== undefined && keep !== null) throw keepsNothing();
+    if (script !== undefined && size < minStoryNodes) throw tooFewNodesError(size);
+    if (script !== undefined && keep !== null) throw keepWithScriptError();
     const screen = script === undefined ? requireTerminal() : null;
     const { dir } = await locateEtcd({
       ...search,
       onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
     });
-    for (const folder of clearLeftovers())
-      terminal.err(`Removed the leftover directory ${folder}.\n`);
+    for (const directory of removeStaleSandboxes())
+      terminal.err(`Removed the leftover directory ${directory}.\n`);
     const start = starter(dir, { size, keep });
     if (screen !== null) {
-      const isThere = await play({ start, signal, ...screen });
-      if (!isThere) hangUp.abort('SIGHUP');
+      const isTerminalOpen = await play({ start, signal, ...screen });
+      if (!isTerminalOpen) hangUp.abort('SIGHUP');
       return 0;
     }
-    return await tell(script ?? 'all', { start, signal, out: terminal.out });
+    return await runScripts(script ?? 'all', { start, signal, out: terminal.out });
   } finally {
     release();
-    terminalEnd.release();
+    hangUpListener.release();
   }
 }
 
@@ -71,27 +71,30 @@ function list(out: (text: string) => void): number {
   return 0;
 }
 
-function tooSmall(size: number): E2dError {
+function tooFewNodesError(size: number): E2dError {
   return new E2dError(`--script needs at least ${minStoryNodes} nodes, but --nodes is ${size}.`, {
     code: 'E2D_BAD_CONFIG',
     remedy: 'Omit --nodes, or set it to 3 or 5.',
   });
 }
 
-interface Telling {
+interface ScriptOptions {
   readonly start: Start;
   readonly signal: AbortSignal;
   readonly out: (text: string) => void;
 }
 
-async function tell(script: ScriptName, { start, signal, out }: Telling): Promise<number> {
-  const obstacle = partitionBlocker();
+async function runScripts(
+  script: ScriptName,
+  { start, signal, out }: ScriptOptions,
+): Promise<number> {
+  const blocker = partitionBlocker();
   const print = (line: string) => out(`${line}\n`);
   let failed = 0;
   try {
     for (const story of stories.filter(({ name }) => script === 'all' || script === name)) {
-      if (story.needsCuts && obstacle !== null) {
-        print(`Cannot run the script ${story.name} on this machine. ${obstacle}`);
+      if (story.needsCuts && blocker !== null) {
+        print(`Cannot run the script ${story.name} on this machine. ${blocker}`);
         if (script !== 'all') failed += 1;
       } else if (!(await runStory(story, { start, print, signal }))) failed += 1;
     }
@@ -123,7 +126,7 @@ function requireTerminal() {
   });
 }
 
-function keepsNothing(): E2dError {
+function keepWithScriptError(): E2dError {
   return new E2dError(
     '--keep cannot be used with --script, because a script uses a temporary cluster.',
     {

@@ -1,7 +1,7 @@
 import { systemClock } from '../../clock/clock.ts';
 import { deadline } from '../../clock/deadline.ts';
-import { openFindings } from '../../config/given.ts';
-import { type HostEnvironment, thisMachine } from '../../config/host-environment.ts';
+import { createFindings } from '../../config/given.ts';
+import { type HostEnvironment, realHostEnvironment } from '../../config/host-environment.ts';
 import {
   type CommandLine,
   loadLocalAccessConfig,
@@ -11,13 +11,13 @@ import {
 import type { NodeConfig } from '../../config/node-config.ts';
 import { redactedConfig } from '../../config/redact.ts';
 import { fromVariables } from '../../config/variables.ts';
-import { explainDiskTrouble } from '../../errors/disk-trouble.ts';
+import { explainDiskError } from '../../errors/disk-trouble.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Log } from '../../log/create-log.ts';
 import { NodeControl } from '../../node/control.ts';
 import { stopLeftoverEtcd } from '../../node/end-left-over.ts';
 import type { RunParts } from '../../node/run.ts';
-import { Owned } from '../../runtime/owned.ts';
+import { ResourceStack } from '../../runtime/owned.ts';
 import { awaitConfig } from '../await-config.ts';
 import type { Invocation } from '../command.ts';
 import { remedyOf } from '../present-error.ts';
@@ -27,20 +27,20 @@ import { listenForStop } from '../stop-signals.ts';
 /** How long the process may stay alive after its work is done, if a resource was not closed. */
 const lingerMs = 5000;
 
-const reloadWithinMs = 2000;
+const reloadTimeoutMs = 2000;
 
 export async function run(invocation: Invocation): Promise<number> {
   const { flags } = invocation;
   // Make every file that e2d and etcd create private by default.
   process.umask(0o077);
-  const environment = thisMachine();
+  const environment = realHostEnvironment();
   const { stop, release } = listenForStop();
-  const complete = completeFor(invocation, environment);
-  const owned = new Owned();
+  const complete = nodeFlagAdder(invocation, environment);
+  const owned = new ResourceStack();
   const openControl = async (log: Log) => {
     const control = owned.add(new NodeControl(log), (one) => one.close());
     const options = { env: environment.env, log, complete };
-    owned.add(await noticesOf(control, options), (notices) => notices.stop());
+    owned.add(await startSystemdNotifier(control, options), (notices) => notices.stop());
     return control;
   };
   let log: Log | null = null;
@@ -51,24 +51,24 @@ export async function run(invocation: Invocation): Promise<number> {
       onMissing: async (sentence) => {
         log ??= await openLog(await earlyLogging(flags, environment), complete);
         log.warn(`Waiting to start: ${sentence}`);
-        const ways = await loadLocalAccessConfig(flags, environment).catch(() => null);
+        const localAccess = await loadLocalAccessConfig(flags, environment).catch(() => null);
         // In observe mode, e2d must not create a data directory.
-        if (ways === null || ways.observes) return;
+        if (localAccess === null || localAccess.observes) return;
         control ??= await openControl(log);
-        await control.waitFor({ sentence }, ways);
+        await control.waitFor({ sentence }, localAccess);
       },
     });
     if (config === null) {
-      const ways = await loadLocalAccessConfig(flags, environment).catch(() => null);
+      const localAccess = await loadLocalAccessConfig(flags, environment).catch(() => null);
       // In observe mode, a running etcd belongs to another manager.
-      if (ways !== null && !ways.observes) await stopLeftoverEtcd(ways);
+      if (localAccess !== null && !localAccess.observes) await stopLeftoverEtcd(localAccess);
       return 0;
     }
     log = await openLog(config, complete);
     // If the configuration is now incomplete or invalid, the caller keeps the previous one.
     const reload = () =>
       awaitConfig(flags, environment, {
-        stop: deadline(reloadWithinMs, stop.orderly),
+        stop: deadline(reloadTimeoutMs, stop.orderly),
         onMissing: async () => undefined,
       }).catch(() => null);
     control ??= await openControl(log);
@@ -87,7 +87,7 @@ interface NoticeOptions {
 }
 
 /** Reports the node's state to systemd. Returns null if systemd did not ask for notifications. */
-async function noticesOf(control: NodeControl, options: NoticeOptions) {
+async function startSystemdNotifier(control: NodeControl, options: NoticeOptions) {
   if ((options.env['NOTIFY_SOCKET'] ?? '') === '') return null;
   const { tellSystemd } = await import('../systemd/tell-systemd.ts');
   return tellSystemd(control, { ...options, clock: systemClock });
@@ -104,7 +104,7 @@ async function runConfigured(config: NodeConfig, log: Log, parts: RunParts): Pro
     const { runNode } = await import('../../node/run.ts');
     return await runNode(config, log, parts);
   } catch (thrown) {
-    const error = explainDiskTrouble(thrown);
+    const error = explainDiskError(thrown);
     // Log collectors get the fatal error as a log line. A terminal gets it as plain text.
     if (config.logFormat === 'pretty' || !(error instanceof E2dError)) throw error;
     log.fatal({ code: error.code, remedy: remedyOf(error) }, error.message);
@@ -126,11 +126,11 @@ async function openLog(
  * Returns a function that adds flags to the commands suggested in the log, because the reader does
  * not have this process's flags or environment.
  */
-function completeFor(
+function nodeFlagAdder(
   { commands, flags }: Invocation,
   { env }: HostEnvironment,
 ): (text: string) => string {
-  const given = [...fromVariables(env, openFindings()), ...flags.given];
+  const given = [...fromVariables(env, createFindings()), ...flags.given];
   return (text) => addNodeFlags(text, { commands, flags: { ...flags, given } });
 }
 

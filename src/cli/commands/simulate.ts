@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { runCampaign } from '../../simulation/campaign.ts';
 import { Coverage, type CoverageData } from '../../simulation/coverage.ts';
-import { type CampaignFigures, renderCoveragePage } from '../../simulation/coverage-page.ts';
+import { type CampaignTotals, renderCoveragePage } from '../../simulation/coverage-page.ts';
 import { drawScenario } from '../../simulation/draw.ts';
 import type { FaultKind } from '../../simulation/faults.ts';
 import { failureLines, faultLines, remedyLines } from '../../simulation/report-failure.ts';
@@ -28,7 +28,7 @@ async function runOne(seed: number, invocation: Invocation): Promise<number> {
   } else {
     terminal.out(`${[`Faults of seed ${seed}:`, ...faultLines(scenario.faults), ''].join('\n')}`);
     terminal.out(
-      `${(hasFailed(result) ? failureLines(result) : [...remedyLines(result), sentenceOf(result)]).join('\n')}\n`,
+      `${(hasFailed(result) ? failureLines(result) : [...remedyLines(result), passedMessage(result)]).join('\n')}\n`,
     );
   }
   if (!hasFailed(result)) return 0;
@@ -48,7 +48,7 @@ const outcomeTexts: Readonly<Record<Outcome, string>> = {
   unhealthy: 'not healthy',
 };
 
-function sentenceOf({
+function passedMessage({
   seed,
   size,
   traceHash,
@@ -85,18 +85,18 @@ async function runMany(invocation: Invocation): Promise<number> {
   const count = ownFlag('seeds', invocation) as number;
   const from = ownFlag('from', invocation) as number;
   const seeds = Array.from({ length: count }, (_, index) => from + index);
-  const sum = new Sum(seeds.length, terminal);
+  const summary = new CampaignSummary(seeds.length, terminal);
   const startedMs = performance.now();
-  await runCampaign({ seeds, onResult: (result) => sum.add(result) });
+  await runCampaign({ seeds, onResult: (result) => summary.add(result) });
   const tookMs = performance.now() - startedMs;
   const coverageFile = ownFlag('coverage', invocation) as string | undefined;
   if (coverageFile !== undefined) {
     const command = `npm run simulate -- --seeds ${count} --from ${from} --coverage ${coverageFile}`;
-    await writeFile(coverageFile, renderCoveragePage(sum.figures(), command));
+    await writeFile(coverageFile, renderCoveragePage(summary.figures(), command));
   }
-  if (isOn('json', invocation)) terminal.out(`${JSON.stringify(sum.json(), null, 2)}\n`);
-  else terminal.out(sum.text(tookMs));
-  return sum.failed.length > 0 ? 1 : 0;
+  if (isOn('json', invocation)) terminal.out(`${JSON.stringify(summary.json(), null, 2)}\n`);
+  else terminal.out(summary.text(tookMs));
+  return summary.failed.length > 0 ? 1 : 0;
 }
 
 function hasFailed({ violations }: ScenarioResult): boolean {
@@ -104,7 +104,7 @@ function hasFailed({ violations }: ScenarioResult): boolean {
 }
 
 /** Accumulates the results of a campaign, and reports each failure as it arrives. */
-class Sum {
+class CampaignSummary {
   readonly failed: ScenarioResult[] = [];
   readonly #all: Pick<
     ScenarioResult,
@@ -113,7 +113,7 @@ class Sum {
   readonly #coverage = new Coverage();
   readonly #faults = new Map<FaultKind, number>();
   readonly #terminal: Terminal;
-  readonly #wanted: number;
+  readonly #seedCount: number;
   #virtualMs = 0;
   readonly #outcomes: Record<Outcome, number> = {
     healed: 0,
@@ -123,7 +123,7 @@ class Sum {
   };
 
   constructor(wanted: number, terminal: Terminal) {
-    this.#wanted = wanted;
+    this.#seedCount = wanted;
     this.#terminal = terminal;
   }
 
@@ -143,7 +143,7 @@ class Sum {
     this.#progress();
   }
 
-  figures(): CampaignFigures {
+  figures(): CampaignTotals {
     return {
       seeds: this.#all.length,
       virtualMs: this.#virtualMs,
@@ -188,9 +188,9 @@ class Sum {
 
   #progress(): void {
     const done = this.#all.length;
-    const line = `${done} of ${this.#wanted} seeds, ${this.failed.length} failed`;
+    const line = `${done} of ${this.#seedCount} seeds, ${this.failed.length} failed`;
     if (this.#terminal.errIsTerminal) {
-      this.#terminal.err(done === this.#wanted ? '\r\u001b[K' : `\r${line} `);
+      this.#terminal.err(done === this.#seedCount ? '\r\u001b[K' : `\r${line} `);
     } else if (done % 500 === 0) this.#terminal.err(`${line}\n`);
   }
 }

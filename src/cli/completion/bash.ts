@@ -1,6 +1,6 @@
 import type { Option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
-import { allFlags, familyWords, spellings } from './words.ts';
+import { allFlags, spellings, topLevelCommands } from './words.ts';
 
 /** Generates a bash completion script that needs only bash 4. */
 export function bashCompletion(commands: readonly Command[]): string {
@@ -13,15 +13,15 @@ _e2d() {
   done
   COMPREPLY=()
   case "$called" in
-    '') COMPREPLY=($(compgen -W '${familyWords(commands).join(' ')}' -- "$current")) ;;
-${subFamilies(commands)}${commands.map(commandCase).join('')}  esac
+    '') COMPREPLY=($(compgen -W '${topLevelCommands(commands).join(' ')}' -- "$current")) ;;
+${subcommandCases(commands)}${commands.map(commandCase).join('')}  esac
 }
 complete -F _e2d e2d
 `;
 }
 
 /** Completes subcommands, such as `install` and `list` after `e2d etcd`. */
-function subFamilies(commands: readonly Command[]): string {
+function subcommandCases(commands: readonly Command[]): string {
   const firsts = new Set(
     commands.filter(({ words }) => words.length > 1).map(({ words }) => words[0]),
   );

@@ -13,6 +13,6 @@ export function spellings(name: string, option: Option): readonly string[] {
 }
 
 /** The first words of all commands, and `help`. */
-export function familyWords(commands: readonly Command[]): readonly string[] {
+export function topLevelCommands(commands: readonly Command[]): readonly string[] {
   return [...new Set(commands.map(({ words }) => words[0] ?? '')), 'help'];
 }

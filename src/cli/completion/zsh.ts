@@ -4,32 +4,32 @@ import { allFlags, spellings } from './words.ts';
 
 /** A zsh completion script, to be sourced or put into `$fpath` as `_e2d`. */
 export function zshCompletion(commands: readonly Command[]): string {
-  const families = new Map<string, Command[]>();
+  const groups = new Map<string, Command[]>();
   for (const command of commands) {
     const first = command.words[0] ?? '';
-    families.set(first, [...(families.get(first) ?? []), command]);
+    groups.set(first, [...(groups.get(first) ?? []), command]);
   }
   return `#compdef e2d
 # zsh completion for e2d: source <(e2d completion zsh)
 _e2d() {
   local -a offered
   if (( CURRENT == 2 )); then
-    offered=(${[...families].map(([first, members]) => described(first, familySummary(members))).join(' ')})
+    offered=(${[...groups].map(([first, members]) => described(first, groupSummary(members))).join(' ')})
     _describe command offered
     return
   fi
   case "$words[2]" in
-${[...families].map(familyCase).join('')}  esac
+${[...groups].map(groupCase).join('')}  esac
 }
 if [[ "$funcstack[1]" == _e2d ]]; then _e2d "$@"; else compdef _e2d e2d; fi
 `;
 }
 
-function familySummary(members: readonly Command[]): string {
+function groupSummary(members: readonly Command[]): string {
   return members.length === 1 ? (members[0]?.summary ?? '') : `${members[0]?.words[0]} commands`;
 }
 
-function familyCase([first, members]: [string, readonly Command[]]): string {
+function groupCase([first, members]: [string, readonly Command[]]): string {
   const [only] = members;
   if (only !== undefined && only.words.length === 1) {
     return `    ${first}) shift words; (( CURRENT-- )); ${argumentsOf(only)} ;;\n`;

@@ -3,7 +3,7 @@ import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
 import { nodeSelectionFlags, store } from '../common-flags.ts';
 
-const { 'snapshot-backup-url': _, ...keysToStore } = store;
+const { 'snapshot-backup-url': _, ...storeAccessFlags } = store;
 
 /** A replacement for etcd-manager-ctl, with the same commands and flags. */
 export const ctlCommand: Command = {
@@ -28,7 +28,7 @@ export const ctlCommand: Command = {
         'with restore-backup: current lineage ID; confirms discarding the newer writes of a ' +
         'running cluster',
     }),
-    ...keysToStore,
+    ...storeAccessFlags,
     ...nodeSelectionFlags,
   },
   argument: {

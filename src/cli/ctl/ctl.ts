@@ -7,10 +7,14 @@ import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { OptionValues } from '../../config/options.ts';
 import { resolvePaths } from '../../config/paths.ts';
-import { readAnswer, readControl, specKey } from '../../control-store/files/read-control.ts';
+import {
+  readCommandResponse,
+  readControl,
+  specKey,
+} from '../../control-store/files/read-control.ts';
 import { addCommand, removeCommand, writeSpec } from '../../control-store/files/write-control.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { releasedVersions } from '../../etcd/binaries/releases.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
@@ -20,14 +24,14 @@ import { chooseStore, explainMissing } from '../snapshot/choose-store.ts';
 import { commandAsText, specAsText } from './proto-text.ts';
 
 /** An open backup store. `named` is its location as it was given. */
-interface Calling {
+interface CtlContext {
   readonly objects: ObjectStore;
   readonly bounds: { readonly signal: AbortSignal };
   readonly named: string;
   readonly invocation: Invocation;
 }
 
-const works: Readonly<Record<string, (calling: Calling) => Promise<void>>> = {
+const handlers: Readonly<Record<string, (context: CtlContext) => Promise<void>>> = {
   get,
   'configure-cluster': configureCluster,
   'list-backups': listBackups,
@@ -39,14 +43,14 @@ const works: Readonly<Record<string, (calling: Calling) => Promise<void>>> = {
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     const [command = 'get'] = invocation.args;
-    const work = Object.hasOwn(works, command) ? works[command] : undefined;
-    if (work === undefined)
+    const handler = Object.hasOwn(handlers, command) ? handlers[command] : undefined;
+    if (handler === undefined)
       throw usageError(`unknown command ${JSON.stringify(command)}`, invocation);
     const named = await selectedStoreUrl(invocation, session);
-    invocation.terminal.out(`Backup Store: ${harmless(named)}\n`);
+    invocation.terminal.out(`Backup Store: ${sanitize(named)}\n`);
     const { objects, missing } = await open(named, session, invocation);
     try {
-      await work({ objects, bounds: session, named, invocation });
+      await handler({ objects, bounds: session, named, invocation });
     } catch (problem) {
       throw explainMissing(problem, missing);
     } finally {
@@ -62,8 +66,8 @@ async function selectedStoreUrl(
 ): Promise<string> {
   const given = ownFlag('backup-store', invocation) ?? values['snapshot-backup-url'];
   if (given !== undefined) return String(given);
-  const here = await askLocalStatus(resolvePaths(values, environment).stateDir);
-  return here?.snapshots?.storeUrl ?? '/backups';
+  const localStatus = await askLocalStatus(resolvePaths(values, environment).stateDir);
+  return localStatus?.snapshots?.storeUrl ?? '/backups';
 }
 
 /** Opens the backup store from any location that etcd-manager accepts, including a plain path. */
@@ -76,16 +80,16 @@ async function open(named: string, session: Session, invocation: Invocation) {
   // A missing directory may be an unmounted disk, so only setting up a cluster creates it.
   const mayCreate = invocation.args[0] === 'configure-cluster';
   if (location.kind === 'file' && mayCreate) await makeFileRoot(location.path);
-  const values = { ...session.values, ...keysOf(session.environment.env) };
+  const values = { ...session.values, ...s3OptionsFromEnv(session.environment.env) };
   const isNamed = ownFlag('backup-store', invocation) ?? values['snapshot-backup-url'];
   const given = isNamed || location.kind === 'file' ? url : undefined;
-  const asked = { ...session, values: { ...values, 'snapshot-backup-url': given } };
-  const { config, missing } = await chooseStore(asked, invocation);
+  const storeSession = { ...session, values: { ...values, 'snapshot-backup-url': given } };
+  const { config, missing } = await chooseStore(storeSession, invocation);
   return { objects: (await openStore(url, config.store)).objects, missing };
 }
 
 /** Reads the variables with which etcd-manager configures an S3-compatible service. */
-function keysOf(env: NodeJS.ProcessEnv): Partial<OptionValues> {
+function s3OptionsFromEnv(env: NodeJS.ProcessEnv): Partial<OptionValues> {
   const { S3_ENDPOINT: endpoint, S3_REGION: region } = env;
   const { S3_ACCESS_KEY_ID: id, S3_SECRET_ACCESS_KEY: secret } = env;
   return {
@@ -95,22 +99,22 @@ function keysOf(env: NodeJS.ProcessEnv): Partial<OptionValues> {
   };
 }
 
-async function get(calling: Calling): Promise<void> {
-  const spec = await storedSpec(calling);
+async function get(context: CtlContext): Promise<void> {
+  const spec = await storedSpec(context);
   if (spec === null) {
-    throw new E2dError(`no spec found in store ${JSON.stringify(calling.named)}`, {
+    throw new E2dError(`no spec found in store ${JSON.stringify(context.named)}`, {
       code: 'E2D_CONTROL_FILE',
       remedy: 'Create one with "e2d ctl configure-cluster".',
     });
   }
-  print(specAsText(spec), calling);
+  print(specAsText(spec), context);
 }
 
-async function configureCluster(calling: Calling): Promise<void> {
-  const { objects, bounds, invocation } = calling;
+async function configureCluster(context: CtlContext): Promise<void> {
+  const { objects, bounds, invocation } = context;
   // A stored spec without a version leaves the version to the cluster.
   const newest = { memberCount: 1, etcdVersion: releasedVersions()[0] ?? '' };
-  const { memberCount, etcdVersion } = (await storedSpec(calling)) ?? newest;
+  const { memberCount, etcdVersion } = (await storedSpec(context)) ?? newest;
   const count = ownFlag('member-count', invocation) as number | undefined;
   const version = ownFlag('etcd-version', invocation) as string | undefined;
   const spec = {
@@ -118,48 +122,48 @@ async function configureCluster(calling: Calling): Promise<void> {
     etcdVersion: version ?? etcdVersion,
   };
   await writeSpec(objects, spec, bounds);
-  print(`set cluster spec to ${specAsText(spec)}`, calling);
+  print(`set cluster spec to ${specAsText(spec)}`, context);
 }
 
-async function listBackups(calling: Calling): Promise<void> {
-  for (const name of await backupsIn(calling)) print(name, calling);
+async function listBackups(context: CtlContext): Promise<void> {
+  for (const name of await backupsIn(context)) print(name, context);
 }
 
-async function listCommands(calling: Calling): Promise<void> {
-  const { objects, bounds, invocation } = calling;
+async function listCommands(context: CtlContext): Promise<void> {
+  const { objects, bounds, invocation } = context;
   const { commands, problems } = await readControl(objects, bounds);
-  for (const command of commands) print(commandAsText(command), calling);
-  const answer = await readAnswer(objects, bounds);
-  const told = [
+  for (const command of commands) print(commandAsText(command), context);
+  const answer = await readCommandResponse(objects, bounds);
+  const notices = [
     ...problems.map((problem) => `Warning: ${problem}`),
     ...(answer === null
       ? []
       : [`Response to the last command (backup ${answer.backup}): ${answer.sentence}`]),
   ];
-  for (const line of told) invocation.terminal.err(`${harmless(line)}\n`);
+  for (const line of notices) invocation.terminal.err(`${sanitize(line)}\n`);
 }
 
-async function deleteCommand(calling: Calling): Promise<void> {
-  const { objects, bounds } = calling;
-  const backup = backupNamed('delete-command', calling);
+async function deleteCommand(context: CtlContext): Promise<void> {
+  const { objects, bounds } = context;
+  const backup = backupNamed('delete-command', context);
   const { commands } = await readControl(objects, bounds);
   for (const command of commands.filter((one) => one.backup === backup)) {
     await removeCommand(objects, command, bounds);
   }
 }
 
-async function restoreBackup(calling: Calling): Promise<void> {
-  const { objects, bounds, invocation } = calling;
-  const backup = backupNamed('restore-backup', calling);
-  const clusterSpec = await storedSpec(calling);
+async function restoreBackup(context: CtlContext): Promise<void> {
+  const { objects, bounds, invocation } = context;
+  const backup = backupNamed('restore-backup', context);
+  const clusterSpec = await storedSpec(context);
   if (clusterSpec === null) {
     throw new E2dError('cluster spec was not found - is this a new cluster?', {
       code: 'E2D_CONTROL_FILE',
       remedy: 'Create one with "e2d ctl configure-cluster".',
     });
   }
-  if (!(await backupsIn(calling)).includes(backup)) {
-    throw new E2dError(`There is no backup ${JSON.stringify(backup)} in ${calling.named}.`, {
+  if (!(await backupsIn(context)).includes(backup)) {
+    throw new E2dError(`There is no backup ${JSON.stringify(backup)} in ${context.named}.`, {
       code: 'E2D_SNAPSHOT_UNKNOWN',
       remedy: 'Run "e2d ctl list-backups" to list the backups.',
     });
@@ -167,11 +171,11 @@ async function restoreBackup(calling: Calling): Promise<void> {
   const lineage = (ownFlag('lineage', invocation) as string | undefined) ?? null;
   const given = { backup, clusterSpec, lineage, now: systemClock.wallTime() };
   const added = await addCommand(objects, given, bounds);
-  print(`added restore-backup command: ${commandAsText(added)}`, calling);
+  print(`added restore-backup command: ${commandAsText(added)}`, context);
 }
 
 /** Returns all backup names, oldest first. A directory counts once it has `META_FILE`. */
-async function backupsIn({ objects, bounds }: Calling): Promise<readonly string[]> {
+async function backupsIn({ objects, bounds }: CtlContext): Promise<readonly string[]> {
   const found = await objects.list('', bounds);
   return found
     .map(({ key }) => key.split('/'))
@@ -179,7 +183,7 @@ async function backupsIn({ objects, bounds }: Calling): Promise<readonly string[
     .toSorted();
 }
 
-async function storedSpec({ objects, bounds }: Calling): Promise<ClusterSpec | null> {
+async function storedSpec({ objects, bounds }: CtlContext): Promise<ClusterSpec | null> {
   const { spec, problems } = await readControl(objects, bounds);
   if (spec !== 'unreadable') return spec;
   const problem = problems.find((one) => one.startsWith(specKey)) ?? specKey;
@@ -189,12 +193,12 @@ async function storedSpec({ objects, bounds }: Calling): Promise<ClusterSpec | n
   });
 }
 
-function backupNamed(command: string, { invocation }: Calling): string {
+function backupNamed(command: string, { invocation }: CtlContext): string {
   const [, backup, ...surplus] = invocation.args;
   if (backup !== undefined && surplus.length === 0) return backup;
   throw usageError(`syntax: ${command} <backupname>`, invocation);
 }
 
-function print(line: string, { invocation }: Calling): void {
-  invocation.terminal.out(`${harmless(line)}\n`);
+function print(line: string, { invocation }: CtlContext): void {
+  invocation.terminal.out(`${sanitize(line)}\n`);
 }

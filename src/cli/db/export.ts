@@ -1,8 +1,8 @@
 import type { Invocation } from '../command.ts';
-import { inspecting, plainRow, queryOf, tableNamed } from './inspection.ts';
+import { plainRow, queryOf, tableNamed, withInspector } from './inspection.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  return inspecting(invocation, async (inspector) => {
+  return withInspector(invocation, async (inspector) => {
     const query = queryOf(invocation, await tableNamed(invocation, inspector));
     for await (const row of query) invocation.terminal.out(`${JSON.stringify(plainRow(row))}\n`);
   });

@@ -1,7 +1,7 @@
 import { rootCertificates } from 'node:tls';
 import { E2dbError } from '../../e2db/errors.ts';
 import { above, and, atLeast, atMost, below } from '../../e2db/filter.ts';
-import { type FoundTable, Inspector } from '../../e2db/inspect.ts';
+import { type InspectedTable, Inspector } from '../../e2db/inspect.ts';
 import type { Query } from '../../e2db/query.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
@@ -10,14 +10,14 @@ import { ownFlag } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 
 /** Runs `work` with an inspector for the e2db tables in a node's etcd. */
-export async function inspecting(
+export async function withInspector(
   invocation: Invocation,
   work: (inspector: Inspector) => Promise<void>,
 ): Promise<number> {
   return inSession(invocation, async (session) => {
     const { url, tls } = await resolveEtcdAccess(invocation, session);
     // If given credentials, etcd3 would use TLS even on a plain HTTP port.
-    const shown = url.startsWith('https:') &&
+    const tlsOptions = url.startsWith('https:') &&
       tls && {
         credentials: {
           rootCertificate: tls.ca ?? Buffer.from(rootCertificates.join('\n')),
@@ -25,14 +25,14 @@ export async function inspecting(
           ...(tls.certificate === undefined ? {} : { certChain: tls.certificate }),
         },
       };
-    const inspector = new Inspector({ hosts: url, ...shown });
+    const inspector = new Inspector({ hosts: url, ...tlsOptions });
     const end = () => inspector.close();
     session.signal.addEventListener('abort', end, { once: true });
     try {
       await work(inspector);
       return 0;
     } catch (problem) {
-      throw problem instanceof E2dbError ? told(problem) : problem;
+      throw problem instanceof E2dbError ? toE2dError(problem) : problem;
     } finally {
       session.signal.removeEventListener('abort', end);
       end();
@@ -40,9 +40,9 @@ export async function inspecting(
   });
 }
 
-function told(cause: E2dbError): E2dError {
-  const isAsked = cause.code === 'invalid' || cause.code === 'refused';
-  if (isAsked) return new E2dError(cause.message, { code: 'E2D_DB_FILTER', cause });
+function toE2dError(cause: E2dbError): E2dError {
+  const isUserError = cause.code === 'invalid' || cause.code === 'refused';
+  if (isUserError) return new E2dError(cause.message, { code: 'E2D_DB_FILTER', cause });
   return new E2dError(cause.message, { code: 'E2D_DB_FAILED', cause });
 }
 
@@ -50,7 +50,7 @@ function told(cause: E2dbError): E2dError {
 export async function tableNamed(
   { args: [namespace = '', name = ''] }: Invocation,
   inspector: Inspector,
-): Promise<FoundTable> {
+): Promise<InspectedTable> {
   const tables = await inspector.tables(namespace);
   const table = tables.find((one) => one.name === name);
   if (table !== undefined) return table;
@@ -60,7 +60,7 @@ export async function tableNamed(
 }
 
 /** Returns the query that the flags describe. */
-export function queryOf(invocation: Invocation, found: FoundTable): Query<Row> {
+export function queryOf(invocation: Invocation, found: InspectedTable): Query<Row> {
   const filters = invocation.flags.given
     .filter(({ option }) => option === 'where')
     .map(({ text }) => termOf(text, found));
@@ -82,10 +82,10 @@ const comparisons: Readonly<Record<string, (value: unknown) => unknown>> = {
 };
 
 /** Parses `COLUMN=VALUE` according to the column's type. */
-function termOf(text: string, { name: table, table: { columns } }: FoundTable): object {
+function termOf(text: string, { name: table, table: { columns } }: InspectedTable): object {
   const [, name = '', comparison = '', given = ''] = /^([\w-]+)([<>]?=?)(.*)$/s.exec(text) ?? [];
   const column = Object.hasOwn(columns, name) ? columns[name] : undefined;
-  const refuse = (sentence: string) => new E2dError(sentence, { code: 'E2D_DB_FILTER' });
+  const refuse = (message: string) => new E2dError(message, { code: 'E2D_DB_FILTER' });
   if (column === undefined) throw refuse(`The table ${table} has no column ${name}.`);
   if (column.traits.encrypted) {
     throw refuse(`${table}.${name} is encrypted. Only the application can filter by it.`);

@@ -1,12 +1,12 @@
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
-import { inspecting, plainRow, queryOf, tableNamed } from './inspection.ts';
+import { plainRow, queryOf, tableNamed, withInspector } from './inspection.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
   const limit = Number(ownFlag('limit', invocation));
-  return inspecting(invocation, async (inspector) => {
+  return withInspector(invocation, async (inspector) => {
     const found = await tableNamed(invocation, inspector);
     const query = queryOf(invocation, found);
     const rows = (await query.limit(limit).all()).map(plainRow);

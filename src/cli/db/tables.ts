@@ -1,25 +1,26 @@
-import type { FoundTable } from '../../e2db/inspect.ts';
+import type { InspectedTable } from '../../e2db/inspect.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
-import { inspecting } from './inspection.ts';
+import { withInspector } from './inspection.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { argument, terminal } = invocation;
-  return inspecting(invocation, async (inspector) => {
+  return withInspector(invocation, async (inspector) => {
     const namespaces = argument === undefined ? await inspector.namespaces() : [argument];
-    const found: (FoundTable & { readonly rows: number })[] = [];
+    const found: (InspectedTable & { readonly rows: number })[] = [];
     for (const namespace of namespaces) {
       for (const one of await inspector.tables(namespace)) {
         found.push({ ...one, rows: await one.find().count() });
       }
     }
-    if (isOn('json', invocation)) terminal.out(`${JSON.stringify(found.map(told), null, 2)}\n`);
+    if (isOn('json', invocation))
+      terminal.out(`${JSON.stringify(found.map(tableJson), null, 2)}\n`);
     else terminal.out(render(found, argument));
   });
 }
 
-function told({ namespace, name, rows, table: { version, key, columns, indexes } }: Listed) {
+function tableJson({ namespace, name, rows, table: { version, key, columns, indexes } }: Listed) {
   const described = Object.entries(columns).map(([column, { kind, traits }]) => {
     const { optional = false, encrypted = false } = traits;
     return { name: column, type: kind.name, optional, encrypted };
@@ -27,17 +28,18 @@ function told({ namespace, name, rows, table: { version, key, columns, indexes }
   return { namespace, name, version, rows, key, columns: described, indexes };
 }
 
-type Listed = FoundTable & { readonly rows: number };
+type Listed = InspectedTable & { readonly rows: number };
 
 function render(found: readonly Listed[], namespace: string | undefined): string {
   if (found.length === 0) {
-    const who = namespace === undefined ? 'There are no e2db' : `The namespace ${namespace} has no`;
-    return `${who} tables in this etcd.\n`;
+    const subject =
+      namespace === undefined ? 'There are no e2db' : `The namespace ${namespace} has no`;
+    return `${subject} tables in this etcd.\n`;
   }
   const rows = found.map(({ table: { key, columns, indexes, version }, ...one }) => [
     ...[one.namespace, one.name, String(one.rows), String(version)],
     Object.entries(columns)
-      .map(([name, { traits }]) => marked(name, name === key, traits.encrypted === true))
+      .map(([name, { traits }]) => columnLabel(name, name === key, traits.encrypted === true))
       .join(', '),
     indexes.map(({ name, unique }) => (unique ? `${name} (unique)` : name)).join(', '),
   ]);
@@ -45,7 +47,7 @@ function render(found: readonly Listed[], namespace: string | undefined): string
   return `${table(header, rows, ['INDEXES', 'VERSION', 'COLUMNS']).join('\n')}\n`;
 }
 
-function marked(name: string, isKey: boolean, isEncrypted: boolean): string {
+function columnLabel(name: string, isKey: boolean, isEncrypted: boolean): string {
   if (isKey) return `${name} (key)`;
   return isEncrypted ? `${name} (encrypted)` : name;
 }

@@ -2,34 +2,34 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { askStatus } from '../client/ask-reports.ts';
-import { askedNode } from '../client/asked-node.ts';
+import { resolveTargetNode } from '../client/asked-node.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { type EndpointFormat, renderEndpoints, servingMembers } from './render.ts';
 
-const lookEveryMs = 1_000;
+const pollIntervalMs = 1_000;
 
 /** Prints the cluster's client endpoints. With `--watch`, prints them again on every change. */
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
-  const { node, timeoutMs } = await askedNode(invocation);
+  const { node, timeoutMs } = await resolveTargetNode(invocation);
   const format = ownFlag('format', invocation) as EndpointFormat;
   const textOf = (report: StatusReport) => renderEndpoints(servingMembers(report), format);
-  let told = textOf(await askStatus(node, { timeoutMs }));
-  if (told === null) throw noEndpointsError();
-  terminal.out(told);
+  let lastOutput = textOf(await askStatus(node, { timeoutMs }));
+  if (lastOutput === null) throw noEndpointsError();
+  terminal.out(lastOutput);
   if (!isOn('watch', invocation)) return 0;
   const { stop, release } = listenForStop();
   try {
     for (;;) {
-      await pause(lookEveryMs, undefined, { signal: stop.orderly }).catch(() => undefined);
+      await pause(pollIntervalMs, undefined, { signal: stop.orderly }).catch(() => undefined);
       if (stop.orderly.aborted) return 0;
       // While no member answers, clients should keep the endpoints that they have.
       const text = await askStatus(node, { timeoutMs }).then(textOf, () => null);
-      if (text === null || text === told) continue;
+      if (text === null || text === lastOutput) continue;
       terminal.out(text);
-      told = text;
+      lastOutput = text;
     }
   } finally {
     release();

@@ -28,7 +28,7 @@ export interface EtcdAsUser {
  * The deadline for the whole operation, with or without quorum. e2d's predecessor used the same.
  */
 const limitMs = 60_000;
-const rootLifeMs = 5 * 60_000;
+const rootLifetimeMs = 5 * 60_000;
 
 /**
  * Runs `work` on etcd's users as this node's e2d, for at most a minute. If etcd denies access and
@@ -44,38 +44,38 @@ export async function withUsersOf<T>(
   const limit = deadline(limitMs, session.signal);
   const bounds = { signal: limit, timeoutMs: 5_000 };
   const { tls } = await endpointTls(config.tls);
-  if (tls === undefined) throw withoutCertificates(invocation.command);
-  if (config.tls?.clientCertAuth !== true) throw withoutUsers();
+  if (tls === undefined) throw noCertificatesError(invocation.command);
+  if (config.tls?.clientCertAuth !== true) throw noClientAuthError();
   const url = config.urls.clientAdvertise;
   const ownUser = userOf(tls.certificate);
-  const as = async (shown: EndpointTls) => {
-    const endpoint = createEtcdEndpoint(url, { tls: shown });
-    const admin = openUserAdmin(url, { tls: shown });
+  const runAs = async (clientTls: EndpointTls) => {
+    const endpoint = createEtcdEndpoint(url, { tls: clientTls });
+    const admin = openUserAdmin(url, { tls: clientTls });
     try {
-      return await work({ tls: shown, endpoint, admin, ownUser, bounds });
+      return await work({ tls: clientTls, endpoint, admin, ownUser, bounds });
     } finally {
       endpoint.close();
       admin.close();
     }
   };
   try {
-    return await as(tls).catch(async (problem) => {
+    return await runAs(tls).catch(async (problem) => {
       const { values } = session;
       const isLockedOut = isEtcdAuthError(toEtcdFault(problem)) && values['ca-key'] !== undefined;
       if (!isLockedOut) throw problem;
       const help = helpOf(invocation.command);
-      const root = await issueFor(rootUser, rootLifeMs, { ...session, help });
+      const root = await issueFor(rootUser, rootLifetimeMs, { ...session, help });
       const { certificate, key } = root;
-      return as({ ...tls, certificate: Buffer.from(certificate), key: Buffer.from(key) });
+      return runAs({ ...tls, certificate: Buffer.from(certificate), key: Buffer.from(key) });
     });
   } catch (problem) {
-    if (hasExpired(limit)) throw unfinished(problem);
+    if (hasExpired(limit)) throw timeoutError(problem);
     throw problem;
   }
 }
 
 /** Returns the error for a command that was given no certificates. The node may still have them. */
-function withoutCertificates({ words }: Invocation['command']): E2dError {
+function noCertificatesError({ words }: Invocation['command']): E2dError {
   return new E2dError(
     `"e2d ${words.join(' ')}" requires TLS certificates to access etcd's users, and none were ` +
       'given.',
@@ -88,7 +88,7 @@ function withoutCertificates({ words }: Invocation['command']): E2dError {
   );
 }
 
-function withoutUsers(): E2dError {
+function noClientAuthError(): E2dError {
   return new E2dError(
     'This node does not require client certificates, so etcd cannot identify users.',
     {
@@ -100,7 +100,7 @@ function withoutUsers(): E2dError {
   );
 }
 
-function unfinished(cause: unknown): E2dError {
+function timeoutError(cause: unknown): E2dError {
   return new E2dError(`The operation on etcd did not finish within ${limitMs / 1000} seconds.`, {
     code: 'E2D_AUTH_UNFINISHED',
     remedy: 'Run the command again. It resumes where it stopped.',

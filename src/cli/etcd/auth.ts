@@ -20,22 +20,22 @@ export async function run(invocation: Invocation): Promise<number> {
   const work = { enable, disable, status }[invocation.argument ?? ''] ?? status;
   return inSession(invocation, (session) =>
     withUsersOf(invocation, session, async (etcd) => {
-      const { text, ...told } = await work(etcd, { invocation, moreUsers });
+      const { text, ...result } = await work(etcd, { invocation, moreUsers });
       const { terminal } = invocation;
-      terminal.out(isOn('json', invocation) ? `${JSON.stringify(told, null, 2)}\n` : text);
+      terminal.out(isOn('json', invocation) ? `${JSON.stringify(result, null, 2)}\n` : text);
       return 0;
     }),
   );
 }
 
-interface Asked {
+interface AuthRequest {
   readonly invocation: Invocation;
   readonly moreUsers: readonly string[];
 }
 
-async function enable(etcd: EtcdAsUser, { invocation, moreUsers }: Asked) {
+async function enable(etcd: EtcdAsUser, { invocation, moreUsers }: AuthRequest) {
   const { tls, endpoint, admin, ownUser, bounds } = etcd;
-  const { certificate: _, key: __, ...stranger } = tls;
+  const { certificate: _, key: __, ...anonymousTls } = tls;
   const enabled = await enableAuth({
     endpoint,
     admin,
@@ -43,7 +43,7 @@ async function enable(etcd: EtcdAsUser, { invocation, moreUsers }: Asked) {
     moreUsers,
     bounds,
     asE2d: (url) => createEtcdEndpoint(url, { tls }),
-    asStranger: (url) => createEtcdEndpoint(url, { tls: stranger }),
+    asAnonymous: (url) => createEtcdEndpoint(url, { tls: anonymousTls }),
     hasJsonGateway: (url) => hasJsonGateway(url, tls, bounds),
     serverKeyAt: (url) => serverKeyOf(url, tls, bounds),
     onStep: (sentence) => invocation.terminal.err(`${sentence}\n`),
@@ -74,12 +74,12 @@ async function status({ tls, admin, endpoint, ownUser, bounds }: EtcdAsUser) {
   const serverKeyAt = (url: string) => serverKeyOf(url, tls, bounds);
   const known = await verifiedE2dUsers(endpoint, { members, serverKeyAt, bounds });
   const e2d = [...known].map(([memberId, { user, node }]) => ({ memberId, user, node }));
-  const head = enabled
+  const headline = enabled
     ? 'Authentication is enabled.'
     : 'Authentication is disabled: every client with a trusted certificate has full access.';
   const rows = users.map(({ user, roles }) => [user, roles.join(', ')]);
   const nodes = e2d.map(({ node, user }) => `e2d on ${node} connects as ${JSON.stringify(user)}.`);
-  const lines = [head, ...(rows.length === 0 ? [] : table(['USER', 'ROLES'], rows)), ...nodes];
+  const lines = [headline, ...(rows.length === 0 ? [] : table(['USER', 'ROLES'], rows)), ...nodes];
   const text = `${lines.join('\n')}\n`;
   return { enabled, ownUser, users, e2d, text };
 }

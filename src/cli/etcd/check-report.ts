@@ -1,12 +1,12 @@
 import { joinWithAnd } from '../../../machines/in-series.ts';
-import { type DataVerdict, judgeData } from '../../../machines/membership/judge-data.ts';
+import { compareDataHashes, type DataVerdict } from '../../../machines/membership/judge-data.ts';
 import { knownOn } from '../../../machines/versions/hazards.ts';
 import {
   type Finding,
   knownProblemsOf,
   nearestSafeVersion,
 } from '../../../machines/versions/known.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { Alarm } from '../../etcd/client/endpoint.ts';
 import { describePossibleCopies, type MemberComparison } from '../../member/compare-members.ts';
 import { countOf } from '../output/amounts.ts';
@@ -32,14 +32,14 @@ interface VersionReport {
   readonly mendedBy: string | null;
 }
 
-interface Checked {
+interface CheckInputs {
   readonly alarms: readonly Alarm[];
   readonly comparison: MemberComparison;
   /** Returns the newest patch release of a minor version that e2d can install. */
   readonly newestOf: (minor: string) => string | null;
 }
 
-export function checkReport({ alarms, comparison, newestOf }: Checked): CheckReport {
+export function checkReport({ alarms, comparison, newestOf }: CheckInputs): CheckReport {
   const members = comparison.members
     .map(({ name, version }) => ({ name, version }))
     .toSorted((a, b) => a.name.localeCompare(b.name));
@@ -49,7 +49,7 @@ export function checkReport({ alarms, comparison, newestOf }: Checked): CheckRep
     const mendedBy = findings.length === 0 ? null : nearestSafeVersion(version, newestOf);
     return { version, findings, mendedBy };
   });
-  const verdict = judgeData(comparison.members);
+  const verdict = compareDataHashes(comparison.members);
   const isSound =
     members.every(({ version }) => version !== null) &&
     versions.every(({ findings }) => findings.length === 0) &&
@@ -68,14 +68,14 @@ export function checkReport({ alarms, comparison, newestOf }: Checked): CheckRep
 /** Prints one line for each member, then the known problems of each running version. */
 export function renderCheck(report: CheckReport): string {
   const lines = [
-    ...report.members.map((member) => memberInWords(member, report)),
+    ...report.members.map((member) => describeMember(member, report)),
     ...report.alarms.map((kind) => alarmMeanings[kind] ?? `etcd's ${kind} alarm is active.`),
-    dataInWords(report),
-    ...report.versions.flatMap(versionInWords),
+    describeData(report),
+    ...report.versions.flatMap(describeVersion),
     '',
     `The list of known issues is from ${report.knownOn}. A newer e2d may know of more.`,
   ];
-  return `${lines.map(harmless).join('\n')}\n`;
+  return `${lines.map(sanitize).join('\n')}\n`;
 }
 
 const alarmMeanings: Readonly<Record<string, string>> = {
@@ -84,7 +84,7 @@ const alarmMeanings: Readonly<Record<string, string>> = {
   nospace: "etcd's nospace alarm is active: all writes are rejected because the database is full.",
 };
 
-function memberInWords(
+function describeMember(
   { name, version }: CheckReport['members'][number],
   { versions }: CheckReport,
 ): string {
@@ -92,24 +92,24 @@ function memberInWords(
   const known = versions.find((one) => one.version === version);
   const count = known?.findings.length ?? 0;
   if (count === 0) return `${name} runs etcd ${version}: no known issues.`;
-  const mended = known?.mendedBy ? `, fixed in ${known.mendedBy}` : '';
-  return `${name} runs etcd ${version}: ${countOf(count, 'known issue')}${mended}.`;
+  const fixedNote = known?.mendedBy ? `, fixed in ${known.mendedBy}` : '';
+  return `${name} runs etcd ${version}: ${countOf(count, 'known issue')}${fixedNote}.`;
 }
 
-function versionInWords({ version, findings, mendedBy }: VersionReport): readonly string[] {
+function describeVersion({ version, findings, mendedBy }: VersionReport): readonly string[] {
   if (findings.length === 0) return [];
   const items = findings.map(({ id, severity, sentence, mendedIn }) => {
     const advisory = id === null ? '' : `${id} (${severity}): `;
     return `- ${advisory}${sentence}; fixed in ${mendedIn}`;
   });
-  const way =
+  const advice =
     mendedBy === null
       ? 'This e2d knows of no version that fixes all of them.'
       : `To fix all of them, run: e2d cluster set --etcd-version ${mendedBy}`;
-  return ['', `Known issues in etcd ${version}:`, ...items, way];
+  return ['', `Known issues in etcd ${version}:`, ...items, advice];
 }
 
-function dataInWords({ data, members }: CheckReport): string {
+function describeData({ data, members }: CheckReport): string {
   const at = `at revision ${data.revision}`;
   switch (data.kind) {
     case 'same':
@@ -117,10 +117,10 @@ function dataInWords({ data, members }: CheckReport): string {
         ? 'There is no other member to compare its data with.'
         : `All members have the same data ${at}.`;
     case 'differing': {
-      const whose = `The data on ${joinWithAnd(data.names)} differs from the majority ${at}`;
+      const difference = `The data on ${joinWithAnd(data.names)} differs from the majority ${at}`;
       return data.copies === undefined
-        ? `${whose}. Run "e2d node replace ${data.names[0]}" to replace that member.`
-        : `${whose}, ${describePossibleCopies(data.copies)}.`;
+        ? `${difference}. Run "e2d node replace ${data.names[0]}" to replace that member.`
+        : `${difference}, ${describePossibleCopies(data.copies)}.`;
     }
     case 'disputed':
       return (

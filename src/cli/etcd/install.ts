@@ -21,12 +21,12 @@ export async function run(invocation: Invocation): Promise<number> {
     terminal.out(`etcd ${binaries.version} is installed in ${binaries.dir}\n`);
     return 0;
   } catch (error) {
-    throw stop.orderly.aborted ? interrupted(error) : error;
+    throw stop.orderly.aborted ? interruptedError(error) : error;
   } finally {
     release();
   }
 }
 
-function interrupted(cause: unknown): E2dError {
+function interruptedError(cause: unknown): E2dError {
   return new E2dError('The installation was interrupted.', { code: 'E2D_INTERRUPTED', cause });
 }

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
-import { type HostEnvironment, thisMachine } from '../../config/host-environment.ts';
+import { type HostEnvironment, realHostEnvironment } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import type { OptionValues } from '../../config/options.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -25,7 +25,7 @@ export interface UserCertificate extends IssuedPair {
 export async function issueFor(
   user: string,
   lifetimeMs: number,
-  { values, environment, help }: Authorities,
+  { values, environment, help }: IssueContext,
 ): Promise<UserCertificate> {
   const { 'ca-cert': caCert, 'ca-key': caKey } = values;
   if (caCert === undefined || caKey === undefined) {
@@ -35,15 +35,15 @@ export async function issueFor(
   }
   const caCertificate = await readText(resolve(environment.cwd, caCert));
   const key = await readText(resolve(environment.cwd, caKey));
-  const authority = openAuthority({ certificate: caCertificate, key });
+  const signingCa = openAuthority({ certificate: caCertificate, key });
   const now = systemClock.wallTime();
   const wanted = { profile: 'client', commonName: user, hosts: [], lifetimeMs, now } as const;
   // S20: copy only the certificates, because the file may also contain the key.
   const certificates = readCertificates(caCertificate).map(({ x509 }) => x509.toString());
-  return { ...(await authority.issue(wanted)), caCertificate: certificates.join('') };
+  return { ...(await signingCa.issue(wanted)), caCertificate: certificates.join('') };
 }
 
-interface Authorities {
+interface IssueContext {
   readonly values: OptionValues;
   readonly environment: HostEnvironment;
   /** The command line that shows the command's help. */
@@ -58,12 +58,12 @@ export async function issueAndPrint(
 ): Promise<number> {
   const { command, flags, terminal } = invocation;
   const help = helpOf(command);
-  const environment = thisMachine();
+  const environment = realHostEnvironment();
   const values = await loadValues({ help, flags }, environment);
   const isFile = ownFlag('output', invocation) === 'file';
-  if (user === '' || (isFile && !fileName.test(user))) throw badUser(user);
+  if (user === '' || (isFile && !fileName.test(user))) throw badUserError(user);
   if (Object.values(defaultCommonNames).includes(user)) {
-    throw badUser(
+    throw badUserError(
       user,
       'This name is reserved for node certificates, and would grant the same access. Choose ' +
         'another name.',
@@ -75,13 +75,13 @@ export async function issueAndPrint(
     terminal.err(`Warning: the certificate expires early, together with its CA, at ${end}.\n`);
   }
   if (isFile) {
-    const paths = await writeHere(user, issued, environment);
+    const paths = await writeToCwd(user, issued, environment);
     terminal.out(`cert files:  ${paths.join(' ')}\n`);
     return 0;
   }
   const { certificate, key, caCertificate } = issued;
-  const told = { certificate, private_key: key, ca_certificate: caCertificate };
-  terminal.out(`${JSON.stringify(told, null, 2)}\n`);
+  const output = { certificate, private_key: key, ca_certificate: caCertificate };
+  terminal.out(`${JSON.stringify(output, null, 2)}\n`);
   return 0;
 }
 
@@ -91,7 +91,7 @@ export async function issueAndPrint(
  */
 const fileName = /^[^/\p{Cc}]{1,64}$/u;
 
-async function writeHere(
+async function writeToCwd(
   user: string,
   { certificate, key, caCertificate }: UserCertificate,
   { cwd }: HostEnvironment,
@@ -106,7 +106,7 @@ async function writeHere(
   return names;
 }
 
-export function badUser(user: string, remedy?: string): E2dError {
+export function badUserError(user: string, remedy?: string): E2dError {
   return new E2dError(`bad etcd username: ${user}`, {
     code: 'E2D_BAD_USER',
     ...(remedy !== undefined && { remedy }),

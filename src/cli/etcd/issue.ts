@@ -1,14 +1,14 @@
 import { rootUser } from '../../etcd/users/ensure-users.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag, refuseBadFlags } from '../own-flags.ts';
-import { badUser, issueAndPrint } from './issue-user.ts';
+import { badUserError, issueAndPrint } from './issue-user.ts';
 
 /** Does not check that the user exists, because etcd may be down or the user may be added later. */
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   const user = invocation.argument ?? '';
   if (user === rootUser) {
-    throw badUser(
+    throw badUserError(
       user,
       'Run "e2d etcd root-issue" to get a root certificate that is valid for two hours.',
     );

@@ -11,16 +11,16 @@ export async function run(invocation: Invocation): Promise<number> {
   const output = String(ownFlag('dir', invocation));
   const maxBackups = Number(ownFlag('max-backups', invocation));
   return inSession(invocation, async (session) => {
-    const folder = resolve(session.environment.cwd, output);
-    await mkdir(folder, { recursive: true, mode: 0o755 }).catch((cause: unknown) => {
+    const directory = resolve(session.environment.cwd, output);
+    await mkdir(directory, { recursive: true, mode: 0o755 }).catch((cause: unknown) => {
       const isFile = /^(EEXIST|ENOTDIR)/.test(textOf(cause));
       const why = isFile ? 'is not a directory' : `cannot be created (${textOf(cause)})`;
       const remedy = 'Choose another directory with --dir.';
-      throw new E2dError(`${folder} ${why}.`, { code: 'E2D_OUTPUT_FILE', remedy, cause });
+      throw new E2dError(`${directory} ${why}.`, { code: 'E2D_OUTPUT_FILE', remedy, cause });
     });
     const wanted = { maxBackups };
     return withOwnEtcd(invocation, session, (etcd) =>
-      saveIntoFile(etcd, folder, { invocation, session, wanted }),
+      saveIntoFile(etcd, directory, { invocation, session, wanted }),
     );
   });
 }

@@ -30,7 +30,7 @@ export async function nodeConfigOf(
   invocation: Pick<Invocation, 'flags'>,
   session: Session,
 ): Promise<NodeConfig> {
-  if (session.values.observe) throw onlyObserves();
+  if (session.values.observe) throw observeModeError();
   return loadLocalNodeConfig(invocation, session);
 }
 
@@ -50,8 +50,10 @@ async function loadLocalNodeConfig(
     environment,
     use,
   );
-  const isTold = flags.given.some(({ option }) => ['host', 'client-addr'].includes(option));
-  const running = isTold ? null : await askLocalStatus(config.stateDir);
+  const hasExplicitAddress = flags.given.some(({ option }) =>
+    ['host', 'client-addr'].includes(option),
+  );
+  const running = hasExplicitAddress ? null : await askLocalStatus(config.stateDir);
   if (running === null) return config;
   return { ...config, urls: { ...config.urls, clientAdvertise: running.etcd.clientUrl } };
 }
@@ -62,7 +64,7 @@ async function loadLocalNodeConfig(
  */
 export function refuseChangeInObserveMode(invocation: Invocation, { values }: Session): void {
   const isChange = ['yes', 'dry-run'].some((flag) => flag in invocation.command.flags);
-  if (values.observe && isChange && !isOn('dry-run', invocation)) throw onlyObserves();
+  if (values.observe && isChange && !isOn('dry-run', invocation)) throw observeModeError();
 }
 
 /** Runs `work` with a connection to this node's own etcd. */
@@ -110,31 +112,34 @@ export async function withOwnCluster<T>(
   try {
     return await work({ own: endpoints.at(url), endpoints }, node);
   } catch (problem) {
-    throw isRefused ? onlyObserves() : problem;
+    throw isRefused ? observeModeError() : problem;
   } finally {
     endpoints.close();
   }
 }
 
 /** Finds a node's etcd as `withOwnCluster` does, for callers that open their own connection. */
-export async function resolveEtcdAccess(invocation: Invocation, session: Session): Promise<Way> {
-  const isAfar = ownFlag('endpoint', invocation) !== undefined;
-  return (isAfar ? remoteEtcdAccess : localEtcdAccess)(invocation, session);
+export async function resolveEtcdAccess(
+  invocation: Invocation,
+  session: Session,
+): Promise<EtcdAccess> {
+  const isRemote = ownFlag('endpoint', invocation) !== undefined;
+  return (isRemote ? remoteEtcdAccess : localEtcdAccess)(invocation, session);
 }
 
-function onlyObserves(): E2dError {
+function observeModeError(): E2dError {
   return new E2dError('e2d is in observe mode. Nothing was changed.', {
     code: 'E2D_ONLY_OBSERVES',
   });
 }
 
-interface Way {
+interface EtcdAccess {
   readonly url: string;
   readonly tls: EndpointTls | undefined;
   readonly node: () => Promise<ReachedNode>;
 }
 
-async function localEtcdAccess(invocation: Invocation, session: Session): Promise<Way> {
+async function localEtcdAccess(invocation: Invocation, session: Session): Promise<EtcdAccess> {
   const { stateDir, tls, urls } = await loadLocalNodeConfig(invocation, session, {
     isClientOnly: true,
   });
@@ -153,15 +158,15 @@ async function localEtcdAccess(invocation: Invocation, session: Session): Promis
 async function remoteEtcdAccess(
   invocation: Invocation,
   { values, environment, signal }: Session,
-): Promise<Way> {
-  const there = await nodeAddressOf(invocation, values, environment);
-  const report = await askStatus(there, { timeoutMs: 5_000, signal });
+): Promise<EtcdAccess> {
+  const remote = await nodeAddressOf(invocation, values, environment);
+  const report = await askStatus(remote, { timeoutMs: 5_000, signal });
   return {
     url: report.etcd.clientUrl,
-    tls: typeof there === 'string' ? undefined : there,
+    tls: typeof remote === 'string' ? undefined : remote,
     node: async () => ({
-      report: await askStatus(there, { timeoutMs: 5_000, signal }).catch(() => null),
-      address: there,
+      report: await askStatus(remote, { timeoutMs: 5_000, signal }).catch(() => null),
+      address: remote,
       clusterId: report.cluster.id,
     }),
   };

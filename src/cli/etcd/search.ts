@@ -1,4 +1,4 @@
-import { thisMachine } from '../../config/host-environment.ts';
+import { realHostEnvironment } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import type { EtcdSearch } from '../../etcd/binaries/etcd-binaries.ts';
@@ -14,7 +14,7 @@ export async function etcdSearch(
   signal: AbortSignal,
   { isOfNode = true } = {},
 ): Promise<EtcdSearch> {
-  const environment = thisMachine();
+  const environment = realHostEnvironment();
   const values = await loadValues({ help: helpOf(command), flags, isOfNode }, environment);
   const releasesUrl = values['etcd-releases-url'];
   const mirror = releasesUrl === undefined ? {} : { E2D_ETCD_RELEASES_URL: releasesUrl };

@@ -1,28 +1,28 @@
 import { E2dError } from '../../errors/e2d-error.ts';
 import { volatilePrefix } from '../../etcd/membership/keys.ts';
 import { addUser } from '../../etcd/users/add-user.ts';
-import { haveKeysInCommon } from '../../etcd/users/key-range.ts';
+import { prefixesOverlap } from '../../etcd/users/key-range.ts';
 import { defaultCommonNames } from '../../pki/profiles.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 import { withUsersOf } from './as-e2d.ts';
-import { badUser } from './issue-user.ts';
+import { badUserError } from './issue-user.ts';
 
 /**
  * Reserved user names. `backup` is reserved as in e2d's predecessor, `e2d` is e2d's own role, and
  * the default common names belong to the nodes' certificates.
  */
-const taken = new Set(['', 'root', 'backup', 'e2d', ...Object.values(defaultCommonNames)]);
+const reservedNames = new Set(['', 'root', 'backup', 'e2d', ...Object.values(defaultCommonNames)]);
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   const [user = '', prefix = ''] = invocation.args;
-  if (taken.has(user) || /\p{Cc}/u.test(user)) throw badUser(user);
+  if (reservedNames.has(user) || /\p{Cc}/u.test(user)) throw badUserError(user);
   if (prefix === '') {
     throw new E2dError('bad etcd prefix: ', { code: 'E2D_BAD_USER' });
   }
-  if (haveKeysInCommon(prefix, volatilePrefix)) {
+  if (prefixesOverlap(prefix, volatilePrefix)) {
     const { terminal } = invocation;
     terminal.err(
       `Warning: ${user} will have write access to e2d's own keys under ${volatilePrefix}.\n`,

@@ -1,4 +1,4 @@
-import { choice, durationWithin, longestAgeMs, text } from '../../config/kinds.ts';
+import { choice, durationWithin, maxAgeMs, text } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Argument, Command } from '../command.ts';
 import { etcdAsE2d, json, nodeSelectionFlags, reword } from '../common-flags.ts';
@@ -7,9 +7,9 @@ const caFlags = {
   ...reword({ 'ca-cert': 'CA certificate (PEM)', 'ca-key': 'CA private key (PEM) to sign with' }),
   ...nodeSelectionFlags,
 };
-const lifeKind = durationWithin(
+const lifetimeKind = durationWithin(
   60_000,
-  longestAgeMs,
+  maxAgeMs,
   'a duration from 1m to 100y, such as 24h, 90d or 10y',
 );
 
@@ -62,7 +62,7 @@ export const etcdUserCommands: readonly Command[] = [
     words: ['etcd', 'issue'],
     summary: 'issue a client certificate for an etcd user',
     flags: {
-      ttl: option(lifeKind, {
+      ttl: option(lifetimeKind, {
         help: "certificate lifetime, capped at the CA's expiry",
         default: '87600h',
       }),

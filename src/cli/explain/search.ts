@@ -18,9 +18,9 @@ export function findTopics(word: string, topics: readonly Topic[]): readonly Top
     wanted,
     states.map(({ id }) => id),
   );
-  if (meanings.length > 1 && others.length === 0) throw ambiguous(word, meanings.flat());
-  const meant = meanings.length === 1 ? meanings.flat() : [];
-  const found = [...others, ...states.filter(({ id }) => meant.includes(id))];
+  if (meanings.length > 1 && others.length === 0) throw ambiguousError(word, meanings.flat());
+  const matchedIds = meanings.length === 1 ? meanings.flat() : [];
+  const found = [...others, ...states.filter(({ id }) => matchedIds.includes(id))];
   if (found.length === 0) throw unknown(word, topics);
   return found;
 }
@@ -52,7 +52,7 @@ function meaningsOf(wanted: string, ids: readonly string[]): readonly (readonly 
   return attempts.find((meanings) => meanings.length > 0) ?? [];
 }
 
-function ambiguous(word: string, ids: readonly string[]): E2dError {
+function ambiguousError(word: string, ids: readonly string[]): E2dError {
   return new E2dError(
     `"${word}" is ambiguous. It matches ${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}.`,
     {

@@ -1,9 +1,9 @@
-import { effectSentences, observerSentences } from '../../../machines/effects.ts';
+import { effectDescriptions, observerDescriptions } from '../../../machines/effects.ts';
 import { rules } from '../../../machines/rules.ts';
 import { publicNameOf } from '../../../machines/state-names.ts';
 import { codes } from '../../errors/codes.ts';
 import { retiredCodes } from '../../errors/retired-codes.ts';
-import { newsMeanings } from '../../runtime/news.ts';
+import { logEventMeanings } from '../../runtime/news.ts';
 import {
   type Chart,
   type ChartState,
@@ -11,7 +11,12 @@ import {
   withDescendants,
 } from '../../visualize/chart.ts';
 import { arrowText } from '../../visualize/labels.ts';
-import { eventSentences, pathSentences, statusSentences, tagSentences } from './words.ts';
+import {
+  eventDescriptions,
+  pathDescriptions,
+  statusDescriptions,
+  tagDescriptions,
+} from './words.ts';
 
 const kinds = [
   'rule',
@@ -39,23 +44,29 @@ export interface Topic {
 
 /** Returns all topics, in display order. */
 export function topicsOf(charts: readonly Chart[]): readonly Topic[] {
-  const book = indexCharts(charts);
+  const chartIndex = indexCharts(charts);
   const topics = [
-    ...Object.entries(rules).map(([id, sentence]) => ruleTopic(book, id, sentence)),
-    ...Object.entries(statusSentences).map(([id, sentence]) => topic('status word', id, sentence)),
-    ...Object.entries(newsMeanings).map(([id, sentence]) => topic('log word', id, sentence)),
-    ...book.states.map((state) => stateTopic(book, state)),
-    ...Object.entries(pathSentences).map(([id, sentence]) => pathTopic(book, id, sentence)),
-    ...Object.entries(eventSentences).map(([id, sentence]) => eventTopic(book, id, sentence)),
-    ...messageTopics(book),
-    ...Object.entries(effectSentences).map(([id, sentence]) =>
-      actorTopic(book, 'effect', { id, sentence }),
+    ...Object.entries(rules).map(([id, sentence]) => ruleTopic(chartIndex, id, sentence)),
+    ...Object.entries(statusDescriptions).map(([id, sentence]) =>
+      topic('status word', id, sentence),
     ),
-    ...Object.entries(observerSentences).map(([id, sentence]) =>
-      actorTopic(book, 'observer', { id, sentence }),
+    ...Object.entries(logEventMeanings).map(([id, sentence]) => topic('log word', id, sentence)),
+    ...chartIndex.states.map((state) => stateTopic(chartIndex, state)),
+    ...Object.entries(pathDescriptions).map(([id, sentence]) =>
+      pathTopic(chartIndex, id, sentence),
     ),
-    ...guardTopics(book),
-    ...delayTopics(book),
+    ...Object.entries(eventDescriptions).map(([id, sentence]) =>
+      eventTopic(chartIndex, id, sentence),
+    ),
+    ...messageTopics(chartIndex),
+    ...Object.entries(effectDescriptions).map(([id, sentence]) =>
+      actorTopic(chartIndex, 'effect', { id, sentence }),
+    ),
+    ...Object.entries(observerDescriptions).map(([id, sentence]) =>
+      actorTopic(chartIndex, 'observer', { id, sentence }),
+    ),
+    ...guardTopics(chartIndex),
+    ...delayTopics(chartIndex),
     ...Object.entries({ ...codes, ...retiredCodes }).map(([id, { sentence, remedy, exit }]) =>
       topic('error code', id, sentence, { 'what to do': [remedy], 'exit code': [String(exit)] }),
     ),
@@ -64,12 +75,12 @@ export function topicsOf(charts: readonly Chart[]): readonly Topic[] {
 }
 
 /** The states and transitions of all charts. */
-interface Book {
+interface ChartIndex {
   readonly states: readonly ChartState[];
   readonly transitions: readonly ChartTransition[];
 }
 
-function indexCharts(charts: readonly Chart[]): Book {
+function indexCharts(charts: readonly Chart[]): ChartIndex {
   const states = charts.flatMap(({ root }) => withDescendants(root));
   return { states, transitions: states.flatMap(({ transitions }) => transitions) };
 }
@@ -80,92 +91,98 @@ function topic(
   sentence: string,
   details: Topic['details'] = {},
 ): Topic {
-  const said = Object.entries(details).filter(([, lines]) => lines.length > 0);
-  return { kind, id, sentence, details: Object.fromEntries(said) };
+  const nonEmpty = Object.entries(details).filter(([, lines]) => lines.length > 0);
+  return { kind, id, sentence, details: Object.fromEntries(nonEmpty) };
 }
 
-function ruleTopic(book: Book, id: string, sentence: string): Topic {
-  const served = book.transitions.filter(({ rules: named }) => named.includes(id));
-  const states = book.states.filter(({ description }) => description?.includes(`(${id})`));
+function ruleTopic(chartIndex: ChartIndex, id: string, sentence: string): Topic {
+  const served = chartIndex.transitions.filter(({ rules: named }) => named.includes(id));
+  const states = chartIndex.states.filter(({ description }) => description?.includes(`(${id})`));
   return topic('rule', id, sentence, {
     'states it explains': states.map((state) => state.id),
-    'transitions it guards': served.map(sentenceOf),
+    'transitions it guards': served.map(describeTransition),
   });
 }
 
-function stateTopic(book: Book, state: ChartState): Topic {
+function stateTopic(chartIndex: ChartIndex, state: ChartState): Topic {
   const inner = state.states.map(({ key, id }) => (id === state.initial ? `${key} (first)` : key));
   const publicName = publicNameOf(state.id);
-  const ways = state.transitions.map((one) => `${arrowText(one)} ${targetsOf(one)}`);
-  const into = book.transitions.filter(({ targets }) => targets.includes(state.id));
+  const outgoing = state.transitions.map((one) => `${arrowText(one)} ${targetsOf(one)}`);
+  const incoming = chartIndex.transitions.filter(({ targets }) => targets.includes(state.id));
   return topic('state', state.id, state.description ?? `The state ${state.id}.`, {
     'name in status, metrics and event logs': publicName === null ? [] : [publicName],
-    tags: state.tags.map((tag) => `${tag}: ${tagSentences[tag] ?? 'a tag of the chart'}`),
+    tags: state.tags.map((tag) => `${tag}: ${tagDescriptions[tag] ?? 'a tag of the chart'}`),
     runs: state.invokes.map(({ id, src }) => (id === src ? src : `${id} (${src})`)),
     'has inside': inner,
-    'ways out': ways,
-    'ways in': into.map((one) => `from ${one.source}: ${arrowText(one)}`),
+    'ways out': outgoing,
+    'ways in': incoming.map((one) => `from ${one.source}: ${arrowText(one)}`),
   });
 }
 
-function pathTopic(book: Book, id: string, sentence: string): Topic {
-  const chosen = book.transitions.filter(({ guard }) => guard === `decidedTo(${id})`);
+function pathTopic(chartIndex: ChartIndex, id: string, sentence: string): Topic {
+  const chosen = chartIndex.transitions.filter(({ guard }) => guard === `decidedTo(${id})`);
   return topic('path', id, sentence, {
     rule: chosen.flatMap(({ rules: named }) => named),
     'carried out in': chosen.flatMap(({ targets }) => targets),
   });
 }
 
-function eventTopic(book: Book, id: string, sentence: string): Topic {
-  const taken = book.transitions.filter(({ trigger }) => trigger === id);
-  return topic('event', id, sentence, { 'taken by': taken.map(sentenceOf) });
+function eventTopic(chartIndex: ChartIndex, id: string, sentence: string): Topic {
+  const taken = chartIndex.transitions.filter(({ trigger }) => trigger === id);
+  return topic('event', id, sentence, { 'taken by': taken.map(describeTransition) });
 }
 
-function messageTopics(book: Book): readonly Topic[] {
-  const events = book.transitions.filter(({ kind }) => kind === 'event');
+function messageTopics(chartIndex: ChartIndex): readonly Topic[] {
+  const events = chartIndex.transitions.filter(({ kind }) => kind === 'event');
   return [...new Set(events.map(({ trigger }) => trigger))]
-    .filter((id) => !Object.hasOwn(eventSentences, id))
-    .map((id) => eventTopic(book, id, 'An internal event that one chart sends to the others.'));
+    .filter((id) => !Object.hasOwn(eventDescriptions, id))
+    .map((id) =>
+      eventTopic(chartIndex, id, 'An internal event that one chart sends to the others.'),
+    );
 }
 
 function actorTopic(
-  book: Book,
+  chartIndex: ChartIndex,
   kind: 'effect' | 'observer',
   { id, sentence }: { readonly id: string; readonly sentence: string },
 ): Topic {
-  const states = book.states.filter(({ invokes }) => invokes.some(({ src }) => src === id));
+  const states = chartIndex.states.filter(({ invokes }) => invokes.some(({ src }) => src === id));
   const runs = states.map((state) => state.id);
   return topic(kind, id, sentence, { 'runs in': runs });
 }
 
-function guardTopics(book: Book): readonly Topic[] {
+function guardTopics(chartIndex: ChartIndex): readonly Topic[] {
   const nameOf = (guard: string) => guard.replace(/\(.*\)$/, '');
-  const names = book.transitions.flatMap(({ guard }) => (guard === null ? [] : [nameOf(guard)]));
+  const names = chartIndex.transitions.flatMap(({ guard }) =>
+    guard === null ? [] : [nameOf(guard)],
+  );
   return [...new Set(names)].map((name) => {
-    const guarded = book.transitions.filter(({ guard }) => guard && nameOf(guard) === name);
+    const guarded = chartIndex.transitions.filter(({ guard }) => guard && nameOf(guard) === name);
     return topic(
       'guard',
       name,
-      `Allows a transition only if this condition is true: ${inWords(name)}.`,
+      `Allows a transition only if this condition is true: ${splitCamelCase(name)}.`,
       {
-        'transitions it guards': guarded.map(sentenceOf),
+        'transitions it guards': guarded.map(describeTransition),
       },
     );
   });
 }
 
-function delayTopics(book: Book): readonly Topic[] {
-  const delayed = book.transitions.filter(({ kind }) => kind === 'delay');
+function delayTopics(chartIndex: ChartIndex): readonly Topic[] {
+  const delayed = chartIndex.transitions.filter(({ kind }) => kind === 'delay');
   const names = new Set(delayed.map(({ trigger }) => trigger.replace(/^after /, '')));
   return [...names].map((name) =>
-    topic('delay', name, `A delay or timeout: ${inWords(name)}.`, {
-      'ends in': delayed.filter(({ trigger }) => trigger === `after ${name}`).map(sentenceOf),
+    topic('delay', name, `A delay or timeout: ${splitCamelCase(name)}.`, {
+      'ends in': delayed
+        .filter(({ trigger }) => trigger === `after ${name}`)
+        .map(describeTransition),
     }),
   );
 }
 
 /** Formats a transition as `node.active.deciding: [decisionRefuses] (S7) → node.failed`. */
-function sentenceOf(transition: ChartTransition): string {
+function describeTransition(transition: ChartTransition): string {
   return `${transition.source}: ${arrowText(transition)} ${targetsOf(transition)}`;
 }
 
@@ -174,6 +191,6 @@ function targetsOf({ targets }: ChartTransition): string {
 }
 
 /** Turns `changeIsDone` into `change is done`. */
-function inWords(name: string): string {
+function splitCamelCase(name: string): string {
   return name.replace(/([a-z])([A-Z])/g, (_, end, start) => `${end} ${start.toLowerCase()}`);
 }

@@ -3,7 +3,7 @@ import type { NodeEvent } from '../../../machines/node/events.ts';
 
 /** Describes each lifecycle path. Like the other terms here, paths have no text in the charts. */
 
-export const pathSentences: Readonly<Record<LifecyclePath, string>> = {
+export const pathDescriptions: Readonly<Record<LifecyclePath, string>> = {
   'restart-existing':
     'The node has its data. e2d restarts etcd from it, or adopts the etcd that is running.',
   'register-address':
@@ -18,7 +18,7 @@ export const pathSentences: Readonly<Record<LifecyclePath, string>> = {
     'data.',
 };
 
-export const eventSentences: Readonly<Record<NodeEvent['type'], string>> = {
+export const eventDescriptions: Readonly<Record<NodeEvent['type'], string>> = {
   'gossip.changed': 'The peers in gossip changed, or --peer-discovery failed or recovered.',
   'cluster.surveyed': "The peers' endpoints were queried for a linearizable member list.",
   'host.surveyed': "A check of this node's disks found a change.",
@@ -42,7 +42,7 @@ export const eventSentences: Readonly<Record<NodeEvent['type'], string>> = {
 };
 
 /** Describes each state tag. */
-export const tagSentences: Readonly<Record<string, string>> = {
+export const tagDescriptions: Readonly<Record<string, string>> = {
   deciding: 'the node has not chosen a lifecycle path yet',
   seeksAdmission: 'the node is asking to join the cluster',
   serving: 'etcd is responding',
@@ -52,7 +52,7 @@ export const tagSentences: Readonly<Record<string, string>> = {
 };
 
 /** Describes the terms shown by "e2d status", "e2d snapshot list" and the web page. */
-export const statusSentences: Readonly<Record<string, string>> = {
+export const statusDescriptions: Readonly<Record<string, string>> = {
   degraded: 'The cluster is serving, but a voter is missing or unhealthy.',
   'without quorum':
     'No majority of the voters can reach each other, so the cluster rejects writes.',

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { thisMachine } from '../../config/host-environment.ts';
+import { realHostEnvironment } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { gossipKeyOfCa } from '../../peers/gossip-key.ts';
 import type { Invocation } from '../command.ts';
@@ -8,7 +8,7 @@ import { writeGossipKey } from './write.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { command, flags } = invocation;
-  const environment = thisMachine();
+  const environment = realHostEnvironment();
   const isOfNode = !flags.given.some(({ option }) => option === 'ca-key');
   const values = await loadValues({ help: helpOf(command), flags, isOfNode }, environment);
   const caKey = values['ca-key'];

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { thisMachine } from '../../config/host-environment.ts';
+import { realHostEnvironment } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { controlSocketOf, resolvePaths } from '../../config/paths.ts';
 import type { GossipKeysReport } from '../../peers/gossip-keys.ts';
@@ -16,7 +16,7 @@ const reportSchema = z.object({
 
 export async function run(invocation: Invocation): Promise<number> {
   const { command, flags, terminal } = invocation;
-  const environment = thisMachine();
+  const environment = realHostEnvironment();
   const values = await loadValues({ help: helpOf(command), flags }, environment);
   const { stateDir } = resolvePaths(values, environment);
   const timeoutMs = Number(ownFlag('timeout', invocation));
@@ -32,6 +32,7 @@ export async function run(invocation: Invocation): Promise<number> {
 export function renderKeys({ source, ids, problem }: GossipKeysReport): string {
   if (source === null) return 'Gossip is not encrypted.\n';
   const lines = ids.map((id, index) => `${id}  ${index === 0 ? 'sends and accepts' : 'accepts'}`);
-  const trouble = problem === null ? [] : [`Reload failed, so these keys stay in use: ${problem}`];
-  return `${[`Keys from ${source}:`, ...lines, ...trouble].join('\n')}\n`;
+  const reloadWarning =
+    problem === null ? [] : [`Reload failed, so these keys stay in use: ${problem}`];
+  return `${[`Keys from ${source}:`, ...lines, ...reloadWarning].join('\n')}\n`;
 }

@@ -3,10 +3,10 @@ import { type RestorableRange, rangesOf } from '../../../machines/backup/planner
 import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { askStatus } from '../client/ask-reports.ts';
-import { askedNode } from '../client/asked-node.ts';
+import { resolveTargetNode } from '../client/asked-node.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
-import { seekerFor } from '../snapshot/past.ts';
+import { restoreTargetFor } from '../snapshot/past.ts';
 import { withStore } from '../snapshot/session.ts';
 
 /**
@@ -18,7 +18,7 @@ export async function readRanges(
   signal: AbortSignal,
 ): Promise<readonly RestorableRange[]> {
   const { command, flags } = invocation;
-  const { node, timeoutMs, environment } = await askedNode(invocation);
+  const { node, timeoutMs, environment } = await resolveTargetNode(invocation);
   const status = await askStatus(node, { timeoutMs, signal });
   const values = await loadValues({ help: helpOf(command), flags }, environment);
   return withStore(
@@ -28,7 +28,7 @@ export async function readRanges(
       const backup = await BackupReader.open(snapshots, { signal });
       const histories = historiesOfLineage(backup.listing.entries, status.cluster.lineage ?? '');
       for (const { lineage } of histories) await backup.listLogs(lineage);
-      const requester = backup.requester(seekerFor(null, backup));
+      const requester = backup.requester(restoreTargetFor(null, backup));
       return histories.flatMap((history) => rangesOf(history, backup.contents, requester));
     },
     status,

@@ -6,7 +6,7 @@ import type {
 import { adviceText } from '../../../machines/remedy.ts';
 import { rules } from '../../../machines/rules.ts';
 import { changedStates, shortStateId } from '../../journal/replay/state-paths.ts';
-import { backupSentence, snapshotSentences } from '../snapshot/outlook.ts';
+import { describeBackup, describeSnapshots } from '../snapshot/outlook.ts';
 import { ageText } from './screen.ts';
 
 /** A wrapped paragraph, or one truncated line that consists of `head` and a dimmed `tail`. */
@@ -22,13 +22,13 @@ const stepsShown = 4;
 
 /** Returns the blocks shown below the tree, in order. Empty blocks are omitted. */
 export function blocksOf(report: InspectReport): readonly Block[] {
-  const backup = report.snapshots && backupSentence(report);
+  const backup = report.snapshots && describeBackup(report);
   const blocks: readonly Block[] = [
     { title: 'Decision', texts: decisionTexts(report) },
     { title: 'Waiting', texts: waitTexts(report) },
     { title: 'Next', texts: report.waitingFor === null ? [report.next] : [] },
     { title: 'Backup', texts: backup === null ? [] : [backup] },
-    { title: 'Snapshots', texts: snapshotSentences(report) },
+    { title: 'Snapshots', texts: describeSnapshots(report) },
     { title: 'Recent', texts: recentTexts(report) },
   ];
   return blocks.filter(({ texts }) => texts.length > 0);
@@ -77,13 +77,13 @@ function isEventful({ from, to, effects, decision }: InspectedStep): boolean {
  */
 function stepText({ from, to, effects, decision }: InspectedStep): string {
   const entered = changedStates(from, to).entered.map(shortStateId);
-  const asked = effects.flatMap(({ id, reason }) =>
+  const startedEffects = effects.flatMap(({ id, reason }) =>
     reason === null ? [] : [`${id} (${reason.rule})`],
   );
   const parts = [
     ...(decision === null ? [] : [`decision: ${decision.kind} (${decision.rule})`]),
     ...(entered.length === 0 ? [] : [`→ ${entered.join(', ')}`]),
-    ...(asked.length === 0 ? [] : [`started ${asked.join(', ')}`]),
+    ...(startedEffects.length === 0 ? [] : [`started ${startedEffects.join(', ')}`]),
   ];
   if (parts.length > 0) return parts.join('; ');
   return effects.length === 0 ? `→ ${to}` : `started ${effects.map(({ id }) => id).join(', ')}`;

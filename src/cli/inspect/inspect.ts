@@ -4,7 +4,7 @@ import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Subject } from '../../visualize/views.ts';
 import { askInspection, askStatus } from '../client/ask-reports.ts';
-import { askedNode } from '../client/asked-node.ts';
+import { resolveTargetNode } from '../client/asked-node.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn, ownFlag, usageError } from '../own-flags.ts';
 import { reportWithNodeFlags } from '../status/lead-here.ts';
@@ -22,13 +22,13 @@ export async function run(invocation: Invocation): Promise<number> {
   }
   const format = formatOf(invocation);
   const isWatch = isOn('watch', invocation);
-  const ask = await asker(invocation);
+  const ask = await createInspectionClient(invocation);
   if (isWatch) refuseWatching(invocation, String(format));
   const only = chosenChart(invocation);
   const report = await ask();
   if (isOn('web', invocation)) return serve(invocation, ask);
   if (isWatch) return watch(report, ask, only);
-  terminal.out(await rendered(String(format), report, only));
+  terminal.out(await renderReport(String(format), report, only));
   return 0;
 }
 
@@ -48,7 +48,7 @@ function chosenChart(invocation: Invocation): Subject | undefined {
 
 async function serve(invocation: Invocation, ask: AskInspection): Promise<number> {
   const { serveInspection } = await import('./web.ts');
-  const { node, timeoutMs } = await askedNode(invocation);
+  const { node, timeoutMs } = await resolveTargetNode(invocation);
   const port = Number(ownFlag('port', invocation) ?? 0);
   const { stop, release } = listenForStop();
   const { terminal } = invocation;
@@ -72,16 +72,20 @@ export type AskInspection = (options?: {
   readonly signal?: AbortSignal;
 }) => Promise<InspectReport>;
 
-async function asker(invocation: Invocation): Promise<AskInspection> {
-  const { node, timeoutMs } = await askedNode(invocation);
-  const isForPeople = formatOf(invocation) !== 'json';
+async function createInspectionClient(invocation: Invocation): Promise<AskInspection> {
+  const { node, timeoutMs } = await resolveTargetNode(invocation);
+  const isHumanReadable = formatOf(invocation) !== 'json';
   return async (options = {}) => {
     const report = await askInspection(node, { timeoutMs, ...options });
-    return isForPeople ? reportWithNodeFlags(withCurrentIds(report), invocation) : report;
+    return isHumanReadable ? reportWithNodeFlags(withCurrentIds(report), invocation) : report;
   };
 }
 
-async function rendered(format: string, report: InspectReport, only?: Subject): Promise<string> {
+async function renderReport(
+  format: string,
+  report: InspectReport,
+  only?: Subject,
+): Promise<string> {
   if (format === 'json') return `${JSON.stringify(report, null, 2)}\n`;
   const picture = pictureFormats.find((name) => name === format);
   if (picture !== undefined) {
@@ -110,9 +114,9 @@ function refuseWatching({ command, flags }: Invocation, format: string): void {
 async function watch(first: InspectReport, ask: AskInspection, only?: Subject): Promise<number> {
   const { stop, release } = listenForStop();
   const ended = new AbortController();
-  const terminalEnd = listenForHangUp();
-  const { hangUp } = terminalEnd;
-  const keys = takeKeys({ quit: () => ended.abort('key'), hangUp });
+  const hangUpListener = listenForHangUp();
+  const { hangUp } = hangUpListener;
+  const keys = captureKeys({ quit: () => ended.abort('key'), hangUp });
   try {
     await watchNode({
       first,
@@ -127,20 +131,20 @@ async function watch(first: InspectReport, ask: AskInspection, only?: Subject): 
   } finally {
     keys.release();
     release();
-    terminalEnd.release();
+    hangUpListener.release();
   }
 }
 
 const ctrlC = 3;
 
-interface KeysEnd {
+interface KeyHandlers {
   readonly quit: () => void;
   /** Also aborted when standard input closes. */
   readonly hangUp: AbortController;
 }
 
 /** Reads key presses so that they are not echoed. q and Ctrl-C end the command. */
-function takeKeys({ quit, hangUp }: KeysEnd): { readonly release: () => void } {
+function captureKeys({ quit, hangUp }: KeyHandlers): { readonly release: () => void } {
   const { stdin } = process;
   if (stdin.isTTY !== true) return { release: () => undefined };
   const onKeys = (keys: Buffer) => {

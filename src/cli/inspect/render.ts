@@ -2,7 +2,7 @@ import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { ownChartHash } from '../../node/chart-hash.ts';
 import { pathText } from '../../node/reports/path-text.ts';
 import type { Subject } from '../../visualize/views.ts';
-import { clusterInWords, describeQuorum } from '../status/cluster-words.ts';
+import { describeCluster, describeQuorum } from '../status/cluster-words.ts';
 import { memberLines, peerLines } from '../status/render.ts';
 import { type Block, blocksOf, recordingText, type Text } from './blocks.ts';
 import { line, paragraph, type Screen } from './screen.ts';
@@ -19,19 +19,19 @@ export function renderInspect(
   only?: Subject,
 ): readonly string[] {
   const sections = [
-    headLines(report, screen),
+    headerLines(report, screen),
     only === undefined ? actorTreeLines(report, screen) : chartTreeLines(only, report, screen),
     blocksOf(report).flatMap((block) => blockLines(block, screen)),
     tableLines(memberLines(report), screen),
     tableLines(peerLines(report.peers), screen),
-    footLines(report, screen),
+    footerLines(report, screen),
   ];
   return sections
     .filter((lines) => lines.length > 0)
     .flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]));
 }
 
-function headLines(report: InspectReport, screen: Screen): readonly string[] {
+function headerLines(report: InspectReport, screen: Screen): readonly string[] {
   const { node, leader, etcd } = report;
   const path = pathText({ ...node, path: report.path });
   const etcdFacts = [
@@ -44,7 +44,7 @@ function headLines(report: InspectReport, screen: Screen): readonly string[] {
     `${path === null ? 'no startup path chosen yet' : `path ${path}`}`;
   const others = [
     [
-      clusterInWords(report),
+      describeCluster(report),
       leader === null ? 'no known leader' : `leader ${leader}`,
       `quorum ${describeQuorum(report)}`,
     ],
@@ -80,10 +80,10 @@ function tableLines(rows: readonly string[], screen: Screen): readonly string[] 
   return rows.map((row, index) => line(screen, [[row, index === 0 ? 'dim' : undefined]]));
 }
 
-function footLines(report: InspectReport, screen: Screen): readonly string[] {
-  const isOther = ownChartHash() !== report.chart.definitionHash;
+function footerLines(report: InspectReport, screen: Screen): readonly string[] {
+  const isOtherVersion = ownChartHash() !== report.chart.definitionHash;
   const warnings = [
-    ...(isOther
+    ...(isOtherVersion
       ? ['the node runs a different version of e2d, so its statecharts may differ from these']
       : []),
     ...report.warnings,

@@ -1,6 +1,6 @@
 import type { InspectedChart, InspectReport } from '../../../machines/inspect-report.ts';
 import { rules } from '../../../machines/rules.ts';
-import { fits, maybeText, type Shape } from '../client/shape.ts';
+import { matchesShape, maybeText, type Shape } from '../client/shape.ts';
 import { statusReport } from '../status/report-shape.ts';
 
 const { fields } = statusReport;
@@ -71,11 +71,15 @@ const inspectedCharts: Shape<readonly InspectedChart[]> = {
 
 /** Checks whether an answer is an inspect report. A newer e2d may send extra fields. */
 export function isInspectReport(value: unknown): value is InspectReport {
-  return fits<InspectReport>(value, inspectReport) && hasKnownRules(value) && hasValidCharts(value);
+  return (
+    matchesShape<InspectReport>(value, inspectReport) &&
+    hasKnownRules(value) &&
+    hasValidCharts(value)
+  );
 }
 
 function hasValidCharts({ charts }: InspectReport): boolean {
-  return charts === undefined || fits<readonly InspectedChart[]>(charts, inspectedCharts);
+  return charts === undefined || matchesShape<readonly InspectedChart[]>(charts, inspectedCharts);
 }
 
 /** This version has no text for a rule that only another version knows. */

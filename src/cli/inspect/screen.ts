@@ -1,5 +1,5 @@
 import { formatDuration } from '../../config/durations.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { styled, styledLine } from '../../terminal/styled-line.ts';
 
 /** The width of the output, and whether it shows colours. */
@@ -35,15 +35,15 @@ export interface ScreenInputs {
 /** Uses colours only on a terminal that supports them, and only if NO_COLOR is not set. */
 export function screenOf({ stream, env }: ScreenInputs): Screen {
   const isTerminal = stream.isTTY === true;
-  const told = /^\d+$/.test(env['COLUMNS'] ?? '') ? Number(env['COLUMNS']) : 0;
-  const columns = (isTerminal ? stream.columns : told) || columnsWithoutTerminal;
+  const envColumns = /^\d+$/.test(env['COLUMNS'] ?? '') ? Number(env['COLUMNS']) : 0;
+  const columns = (isTerminal ? stream.columns : envColumns) || columnsWithoutTerminal;
   const colour = isTerminal && !env['NO_COLOR'] && env['TERM'] !== 'dumb';
   return { columns: Math.max(minScreenColumns, columns), colour };
 }
 
 /** Renders one line, truncated at the edge of the screen. */
 export function line(screen: Screen, spans: readonly Span[]): string {
-  const parts = spans.map(([text, style]) => ({ text: harmless(text), sgr: sgrOf(style) }));
+  const parts = spans.map(([text, style]) => ({ text: sanitize(text), sgr: sgrOf(style) }));
   return styledLine(parts, screen).trimEnd();
 }
 
@@ -55,22 +55,22 @@ export function paragraph(
 ): readonly string[] {
   const lines: string[] = [];
   let current: string[] = [];
-  const room = () => Math.max(1, screen.columns - (lines.length === 0 ? 0 : hang));
+  const availableColumns = () => Math.max(1, screen.columns - (lines.length === 0 ? 0 : hang));
   const flush = (letters: readonly string[]) => {
     lines.push(
       `${lines.length === 0 ? '' : ' '.repeat(hang)}${styled(letters.join(''), sgrOf(style), screen.colour)}`,
     );
   };
-  for (const word of harmless(text).split(/ +/)) {
+  for (const word of sanitize(text).split(/ +/)) {
     const letters = [...word];
-    if (current.length > 0 && current.length + 1 + letters.length > room()) {
+    if (current.length > 0 && current.length + 1 + letters.length > availableColumns()) {
       flush(current);
       current = [];
     }
     current = current.length === 0 ? letters : [...current, ' ', ...letters];
-    while (current.length > room()) {
-      const atOnce = current.splice(0, room());
-      flush(atOnce);
+    while (current.length > availableColumns()) {
+      const chunk = current.splice(0, availableColumns());
+      flush(chunk);
     }
   }
   if (current.length > 0 || lines.length === 0) flush(current);

@@ -31,22 +31,22 @@ export function actorTreeLines(report: InspectReport, screen: Screen): readonly 
   return names.flatMap((name, index) => {
     const isLast = index === names.length - 1;
     const branch = index === 0 ? '' : isLast ? '└─ ' : '├─ ';
-    const lead = isLast ? '   ' : '│  ';
+    const prefix = isLast ? '   ' : '│  ';
     const title: readonly Span[] = [
       [branch, 'dim'],
       [name, 'bold'],
     ];
     const gap = nameColumns - branch.length - name.length;
-    const isNodeOfMember = screen.columns >= columnsForNames && gap > 0;
-    const indent: Span = [lead.padEnd(isNodeOfMember ? nameColumns : lead.length + 2), 'dim'];
+    const fitsOnOneLine = screen.columns >= columnsForNames && gap > 0;
+    const indent: Span = [prefix.padEnd(fitsOnOneLine ? nameColumns : prefix.length + 2), 'dim'];
     const states = stateSpans(report, name, screen.columns - indent[0].length).map((spans, row) =>
-      isNodeOfMember && row === 0
+      fitsOnOneLine && row === 0
         ? [...title, [' '.repeat(gap)] as const, ...spans]
         : [indent, ...spans],
     );
     return [
-      ...(isNodeOfMember ? states : [title, ...states]).map((spans) => line(screen, spans)),
-      ...detailLines(report, name, `${lead}  `, screen),
+      ...(fitsOnOneLine ? states : [title, ...states]).map((spans) => line(screen, spans)),
+      ...detailLines(report, name, `${prefix}  `, screen),
     ];
   });
 }
@@ -58,7 +58,7 @@ export function chartTreeLines(
   screen: Screen,
 ): readonly string[] {
   const since = new Map(report.active.map(({ id, sinceMs }) => [id, sinceMs]));
-  const rowsInside = ({ states }: ChartState, lead: string): readonly string[] =>
+  const rowsInside = ({ states }: ChartState, prefix: string): readonly string[] =>
     states.flatMap((inner, index) => {
       const isLast = index === states.length - 1;
       const sinceMs = since.get(inner.id);
@@ -67,8 +67,8 @@ export function chartTreeLines(
           ? [`○ ${inner.key}`, 'dim']
           : [`● ${inner.key}  ${ageText(sinceMs)}`, styleOf[colourOf(inner)]];
       return [
-        line(screen, [[`${lead}${isLast ? '└─ ' : '├─ '}`, 'dim'], label]),
-        ...rowsInside(inner, `${lead}${isLast ? '   ' : '│  '}`),
+        line(screen, [[`${prefix}${isLast ? '└─ ' : '├─ '}`, 'dim'], label]),
+        ...rowsInside(inner, `${prefix}${isLast ? '   ' : '│  '}`),
       ];
     });
   return [
@@ -109,7 +109,7 @@ function stateSpans(
 function detailLines(
   { actors, timers, charts }: InspectReport,
   name: string,
-  lead: string,
+  prefix: string,
   screen: Screen,
 ): readonly string[] {
   const own = actors.filter(({ chart = supervisor }) => chart === name);
@@ -129,13 +129,13 @@ function detailLines(
       return `timer ${delay} fires in ${left}${state === '' ? '' : ` (${nameInChart(state)})`}`;
     });
   const error = charts?.find((chart) => chart.name === name)?.error;
-  const inner = { ...screen, columns: screen.columns - lead.length };
+  const inner = { ...screen, columns: screen.columns - prefix.length };
   const wrap = (text: string, style: Style) => paragraph(inner, text, { hang: 2, style });
   const observing = observers.length === 0 ? [] : [`observers ${observers.join(', ')}`];
   return [
     ...[...effects, ...observing, ...delays].flatMap((text) => wrap(text, 'dim')),
     ...(error ? wrap(`last error, ${ageText(error.ageMs)} ago: ${error.message}`, 'red') : []),
-  ].map((text) => `${lead}${text}`);
+  ].map((text) => `${prefix}${text}`);
 }
 
 function chartOf(stateId: string): string {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { Screen as LiveScreen } from '../../terminal/screen.ts';
-import { mayAnswerLater } from '../client/control-client.ts';
+import { isTransientControlError } from '../client/control-client.ts';
 import { ageText, line, paragraph, type Screen } from './screen.ts';
 
 /** The terminal. Its size can change at any time, and is 0 if unknown. */
@@ -24,7 +24,7 @@ export interface Watch {
 }
 
 const redrawEveryMs = 250;
-const usualSize = { columns: 80, rows: 24 };
+const defaultSize = { columns: 80, rows: 24 };
 
 /**
  * Shows a live view of a node on the terminal's alternate screen until the signal aborts. It keeps
@@ -53,7 +53,7 @@ export async function watchNode(watch: Watch): Promise<void> {
         message = null;
       } catch (error) {
         if (signal.aborted) break;
-        if (!mayAnswerLater(error)) throw error;
+        if (!isTransientControlError(error)) throw error;
         message = error.message;
       }
     }
@@ -73,8 +73,8 @@ function frame(
   report: InspectReport,
   outage: Outage | null,
 ): readonly string[] {
-  const screen = { columns: output.columns || usualSize.columns, colour };
-  const rows = output.rows || usualSize.rows;
+  const screen = { columns: output.columns || defaultSize.columns, colour };
+  const rows = output.rows || defaultSize.rows;
   const head =
     outage === null
       ? [line(screen, [['Live. Press q or Ctrl-C to quit.', 'dim']])]

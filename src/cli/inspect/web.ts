@@ -4,7 +4,7 @@ import { rules } from '../../../machines/rules.ts';
 import { publicNameOf, retiredNames, statesImpliedBy } from '../../../machines/state-names.ts';
 import type { CertificateReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
-import type { AskReport } from '../../inspect-page/live-reports.ts';
+import type { FetchReport } from '../../inspect-page/live-reports.ts';
 import { type PageFile, readPageFiles } from '../../inspect-page/page-files.ts';
 import { startPageServer } from '../../inspect-page/page-server.ts';
 import type { BackupSummary, ChartDescription } from '../../inspect-page/protocol.ts';
@@ -16,7 +16,7 @@ import { ownCharts } from '../../visualize/own-charts.ts';
 import { readPicture } from '../../visualize/pictures.ts';
 import { subjectsOf } from '../../visualize/views.ts';
 import type { Terminal } from '../output/terminal.ts';
-import { backupSentence, snapshotSentences } from '../snapshot/outlook.ts';
+import { describeBackup, describeSnapshots } from '../snapshot/outlook.ts';
 import { headline } from '../status/cluster-words.ts';
 
 /** An incident bundle or an event log segment. */
@@ -26,7 +26,7 @@ export interface RecordedFile {
 }
 
 export interface Inspection {
-  readonly ask: (...options: Parameters<AskReport>) => Promise<InspectReport>;
+  readonly ask: (...options: Parameters<FetchReport>) => Promise<InspectReport>;
   /** The report of `ask` does not include the certificates. */
   readonly askCertificates?: (signal: AbortSignal) => Promise<readonly CertificateReport[]>;
   readonly readRanges?: ReadRanges;
@@ -65,7 +65,7 @@ export async function serveInspection(inspection: Inspection): Promise<number> {
 const certificatesEveryMs = 10_000;
 
 /** Returns a function that gets the node's report and adds the summary for the top of the page. */
-function pageReports({ ask, askCertificates, readRanges, signal }: Inspection): AskReport {
+function pageReports({ ask, askCertificates, readRanges, signal }: Inspection): FetchReport {
   const cache = readRanges === undefined ? null : new RangeCache(readRanges, signal);
   let certificates: readonly CertificateReport[] | null = null;
   let dueMs = 0;
@@ -84,9 +84,9 @@ function pageReports({ ask, askCertificates, readRanges, signal }: Inspection): 
 function backupSummary(report: InspectReport, cache: RangeCache | null): BackupSummary {
   return {
     isConfigured: report.snapshots !== null,
-    verdict: backupSentence(report) ?? 'unknown, because this version of e2d does not report it',
+    verdict: describeBackup(report) ?? 'unknown, because this version of e2d does not report it',
     level: backupLevel(report),
-    details: snapshotSentences(report).map((text, at) => (at === 0 ? `Snapshots: ${text}` : text)),
+    details: describeSnapshots(report).map((text, at) => (at === 0 ? `Snapshots: ${text}` : text)),
     ranges: cache?.get(report, systemClock.wallTime().getTime()) ?? null,
   };
 }

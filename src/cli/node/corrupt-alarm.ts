@@ -1,16 +1,16 @@
 import type { Member } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/in-series.ts';
 import {
+  compareDataHashes,
   type HashedMember,
   isSuspect,
-  judgeData,
 } from '../../../machines/membership/judge-data.ts';
 import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { ClusterObservation } from '../../etcd/membership/hand-over.ts';
 import { compareMembers } from '../../member/compare-members.ts';
-import type { Bounds, Reached } from '../cluster/through-quorum.ts';
+import type { Bounds, QuorumConnection } from '../cluster/through-quorum.ts';
 
 /**
  * Describes the consequence of replacing a member during etcd's `corrupt` alarm. Returns null if
@@ -21,16 +21,16 @@ import type { Bounds, Reached } from '../cluster/through-quorum.ts';
  */
 export async function checkCorruptAlarmForReplace(
   member: Member,
-  { seen, reached }: { readonly seen: ClusterObservation; readonly reached: Reached },
+  { seen, reached }: { readonly seen: ClusterObservation; readonly reached: QuorumConnection },
   isDespiteMajority: boolean,
 ): Promise<string | null> {
   const { etcd, bounds, known } = reached;
   if ((await corruptAlarms(etcd, bounds)).length === 0) return null;
   const name = memberName(member);
   const { members } = await compareMembers(known.endpoints, [etcd.url]);
-  if (!isDespiteMajority && !isSuspect(name, members)) throw agrees(name, members);
+  if (!isDespiteMajority && !isSuspect(name, members)) throw dataAgreesError(name, members);
   refuseDelayedRemoval(member, { ...seen, isPaused: (known.report?.pause ?? null) !== null });
-  refuseWrongLeader(member, seen, members);
+  refuseCorruptLeader(member, seen, members);
   return (
     `This disarms etcd's corrupt alarm, so the cluster accepts writes again. Until ${name} has ` +
     'left, reads from it may return wrong data.'
@@ -52,11 +52,11 @@ function refuseDelayedRemoval(
   { members, statuses, isPaused }: ClusterObservation & { readonly isPaused: boolean },
 ): void {
   const healthy = healthyVoters(members, statuses);
-  const away = members.filter((one) => one !== member && !healthy.includes(one));
-  if (away.length === 0 && !isPaused) return;
+  const unhealthy = members.filter((one) => one !== member && !healthy.includes(one));
+  if (unhealthy.length === 0 && !isPaused) return;
   const why = isPaused
     ? 'the cluster is paused'
-    : `${joinWithAnd(away.map(memberName))} must be healthy first`;
+    : `${joinWithAnd(unhealthy.map(memberName))} must be healthy first`;
   throw refused(
     `${memberName(member)} cannot leave now: ${why}. Its corrupt data could spread if the ` +
       'alarm were disarmed.',
@@ -66,14 +66,14 @@ function refuseDelayedRemoval(
 }
 
 /** Refuses if the leader's data is corrupt too, because a new member copies it. */
-function refuseWrongLeader(
+function refuseCorruptLeader(
   member: Member,
   { members, statuses }: ClusterObservation,
   hashed: readonly HashedMember[],
 ): void {
   const leaderId = leaderStatus(statuses)?.memberId;
   const leader = members.find(({ id }) => id === leaderId);
-  const verdict = judgeData(hashed);
+  const verdict = compareDataHashes(hashed);
   if (leader === undefined || leader.id === member.id || verdict.kind !== 'differing') return;
   const name = memberName(leader);
   if (!verdict.names.includes(name) || verdict.copies !== undefined) return;
@@ -84,12 +84,12 @@ function refuseWrongLeader(
   );
 }
 
-function refused(sentence: string, remedy: string): E2dError {
-  return new E2dError(sentence, { code: 'E2D_REPLACEMENT_REFUSED', remedy });
+function refused(message: string, remedy: string): E2dError {
+  return new E2dError(message, { code: 'E2D_REPLACEMENT_REFUSED', remedy });
 }
 
-function agrees(name: string, members: readonly HashedMember[]): E2dError {
-  const verdict = judgeData(members);
+function dataAgreesError(name: string, members: readonly HashedMember[]): E2dError {
+  const verdict = compareDataHashes(members);
   if (verdict.kind === 'same') {
     return new E2dError(
       'All members now have the same data, but the corrupt alarm is still active.',

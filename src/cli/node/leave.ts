@@ -6,16 +6,16 @@ import { healthyVoters, memberName, quorumMargin, votersOf } from '../../../mach
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { type ClusterObservation, probeCluster } from '../../etcd/membership/hand-over.ts';
-import { orderDeparture, readOrders } from '../../etcd/membership/member-orders.ts';
+import { orderDeparture, readClusterRequests } from '../../etcd/membership/member-orders.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { LockWatch } from '../cluster/lock-watch.ts';
 import { selectMember } from '../cluster/member-meant.ts';
 import { OperatorWatch, unmanagedMember } from '../cluster/operator-watch.ts';
 import { standingBy } from '../cluster/standing-by.ts';
-import { type Bounds, inCluster, type KnownHere } from '../cluster/through-quorum.ts';
+import { type Bounds, type ClusterContext, inCluster } from '../cluster/through-quorum.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
@@ -37,12 +37,14 @@ export async function requestDeparture(
     const seen = await probeCluster({ own: etcd, endpoints }, bounds.signal);
     const member = selectMember(invocation.args[0], seen.members, known);
     const name = memberName(member);
-    if (seen.members.length === 1) throw onlyMember(name);
-    const { record, orders } = await readOrders(etcd, bounds);
-    const spares = standingBy(known.report, seen.members, record);
+    if (seen.members.length === 1) throw lastMemberError(name);
+    const { record, orders } = await readClusterRequests(etcd, bounds);
+    const standbys = standingBy(known.report, seen.members, record);
     // Other members may have been asked to leave and still be listed.
     const staying = seen.members.filter((one) => one === member || !isToLeave(one, record));
-    terminal.out(`${harmless(outlook(member, { ...seen, members: staying }, spares))}\n`);
+    terminal.out(
+      `${sanitize(describeDeparture(member, { ...seen, members: staying }, standbys))}\n`,
+    );
     const isDespiteMajority = isOn('despite-majority', invocation);
     const alarm = after.mayReturn
       ? await checkCorruptAlarmForReplace(
@@ -51,20 +53,20 @@ export async function requestDeparture(
           isDespiteMajority,
         )
       : null;
-    if (alarm !== null) terminal.out(`${harmless(alarm)}\n`);
+    if (alarm !== null) terminal.out(`${sanitize(alarm)}\n`);
     const [, other = etcd] = [...seen.found].find(([id]) => id !== member.id) ?? [];
     enforcePreflight(checkDeparture(member, seen), terminal.err);
     if (isOn('dry-run', invocation)) return 0;
     const before = record.leaving?.find(({ id }) => id === member.id);
-    const isTold = before?.isEnding !== true && before?.mayReturn === after.mayReturn;
-    if (before === undefined || !isTold || alarm !== null) {
+    const isAlreadyRequested = before?.isEnding !== true && before?.mayReturn === after.mayReturn;
+    if (before === undefined || !isAlreadyRequested || alarm !== null) {
       const sentence = `${name} will ${after.mayReturn ? 'be replaced' : 'leave permanently'}.`;
       await confirmUnlessYes({ sentence, word: name }, invocation, session.signal);
       if (alarm !== null) await disarmCorruptAlarm(other, bounds);
       const by = callerOf(session.environment);
       const asked = { by, at: systemClock.wallTime(), seen: { record, orders } };
-      const order = { ...asked, member: { id: member.id, name, ...after } };
-      await orderDeparture(etcd, order, bounds).catch(async (problem: unknown) => {
+      const changeRequest = { ...asked, member: { id: member.id, name, ...after } };
+      await orderDeparture(etcd, changeRequest, bounds).catch(async (problem: unknown) => {
         // The request failed and the data still differs, so raise the alarm again.
         if (alarm !== null) await etcd.raise({ memberId: member.id, kind: 'corrupt' }, bounds);
         throw problem;
@@ -73,34 +75,35 @@ export async function requestDeparture(
     // Always wait during an alarm: it may return before the member leaves, and block the removal.
     const isAwaited = isOn('wait', invocation) || alarm !== null;
     if (isAwaited) {
-      const keepGoing = alarm === null ? async () => {} : () => disarmCorruptAlarm(other, bounds);
+      const clearBlocker =
+        alarm === null ? async () => {} : () => disarmCorruptAlarm(other, bounds);
       const needsMe = alarm !== null;
       const lock = new LockWatch(invocation.terminal.err);
-      await untilGone(member, { known, keepGoing, needsMe, lock }, bounds);
+      await waitForRemoval(member, { known, clearBlocker, needsMe, lock }, bounds);
       // A check that was already running may raise the alarm once more.
-      await keepGoing().catch(() => undefined);
+      await clearBlocker().catch(() => undefined);
     }
     const done = isAwaited ? 'has left the cluster' : 'was asked to leave';
-    const then = after.mayReturn
+    const nextStep = after.mayReturn
       ? 'its node or a standby node will join as a new member'
       : `to undo this, run "e2d node return ${name}"`;
-    const sentence = `${name} ${done}; ${then}.`;
-    terminal.out(`${harmless(sentence)}\n`);
+    const sentence = `${name} ${done}; ${nextStep}.`;
+    terminal.out(`${sanitize(sentence)}\n`);
     return 0;
   });
 }
 
-function onlyMember(name: string): E2dError {
+function lastMemberError(name: string): E2dError {
   return new E2dError(`${name} cannot leave, because it is the only member of the cluster.`, {
     code: 'E2D_LAST_MEMBER',
     remedy: 'Add members first: run "e2d cluster set --size 3".',
   });
 }
 
-function outlook(
+function describeDeparture(
   member: Member,
   { members, statuses }: ClusterObservation,
-  spares: readonly string[],
+  standbys: readonly string[],
 ): string {
   const left = members.filter((one) => one !== member);
   const healthy = healthyVoters(left, statuses).length;
@@ -109,35 +112,37 @@ function outlook(
   const after =
     `Without ${name}, the cluster has ${countOf(left.length, 'member')} and tolerates ` +
     `${countOf(Math.max(0, margin), 'failure')}`;
-  return spares.length === 0
+  return standbys.length === 0
     ? `${after}. No standby node is available to replace it.`
-    : `${after}, until the standby node ${spares[0]} replaces it.`;
+    : `${after}, until the standby node ${standbys[0]} replaces it.`;
 }
 
 interface Watch {
-  readonly known: KnownHere;
+  readonly known: ClusterContext;
   /** Called on every poll to clear whatever blocks the removal. */
-  readonly keepGoing: () => Promise<void>;
+  readonly clearBlocker: () => Promise<void>;
   /** True if only this command can clear that blocker. */
   readonly needsMe: boolean;
   readonly lock: LockWatch;
 }
 
-async function untilGone(
+async function waitForRemoval(
   member: Member,
-  { known: { everywhere: asked, askAgain }, keepGoing, needsMe, lock }: Watch,
+  { known: { everywhere: asked, askAgain }, clearBlocker, needsMe, lock }: Watch,
   bounds: Bounds,
 ): Promise<void> {
   const watch = new OperatorWatch();
   for (;;) {
     // A failure here is retried at the next poll.
-    await keepGoing().catch(() => undefined);
-    const orders = await Promise.any(asked.map((one) => readOrders(one, bounds))).catch(() => null);
+    await clearBlocker().catch(() => undefined);
+    const orders = await Promise.any(asked.map((one) => readClusterRequests(one, bounds))).catch(
+      () => null,
+    );
     const found = await Promise.any(asked.map((etcd) => etcd.memberList(bounds))).catch(() => null);
     if (found !== null && !found.members.some(({ id }) => id === member.id)) return;
     // The record was read before the member list, so it must name a member that is still leaving.
     const { leaving = [] } = orders?.record ?? { leaving: [member] };
-    if (!leaving.some(({ id }) => id === member.id)) throw stays(member);
+    if (!leaving.some(({ id }) => id === member.id)) throw cancelledError(member);
     // During a corruption alarm, the removal depends on this command, so it must keep running.
     const report = needsMe ? null : await askAgain();
     watch.check(report, unmanagedMember(report, memberName(member)));
@@ -161,7 +166,7 @@ async function untilGone(
   }
 }
 
-function stays(member: Member): E2dError {
+function cancelledError(member: Member): E2dError {
   return new E2dError(
     `${memberName(member)} stays in the cluster, because the request was cancelled.`,
     {

@@ -1,14 +1,14 @@
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
-import { orderDeparture, readOrders } from '../../etcd/membership/member-orders.ts';
+import { sanitize } from '../../errors/shown.ts';
+import { orderDeparture, readClusterRequests } from '../../etcd/membership/member-orders.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { inCluster } from '../cluster/through-quorum.ts';
 import type { Invocation } from '../command.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inCluster(invocation, async ({ etcd, bounds, known: { report }, session }) => {
-    const { record } = await readOrders(etcd, bounds);
+    const { record } = await readClusterRequests(etcd, bounds);
     const name = invocation.args[0] ?? report?.node.name;
     const { leaving = [] } = record;
     const member = leaving.findLast((one) => one.name === name);
@@ -22,10 +22,10 @@ export async function run(invocation: Invocation): Promise<number> {
         },
       );
     }
-    const order = { by: callerOf(session.environment), at: systemClock.wallTime(), member };
-    await orderDeparture(etcd, { ...order, isOff: true }, bounds);
+    const request = { by: callerOf(session.environment), at: systemClock.wallTime(), member };
+    await orderDeparture(etcd, { ...request, isOff: true }, bounds);
     invocation.terminal.out(
-      `${harmless(`${member.name} stays, or rejoins as soon as the cluster needs a member.`)}\n`,
+      `${sanitize(`${member.name} stays, or rejoins as soon as the cluster needs a member.`)}\n`,
     );
     return 0;
   });

@@ -2,14 +2,14 @@ import { formatSize } from './amounts.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The progress of a task. `totalBytes` is null while it is unknown. */
-export interface Passing {
+export interface TaskProgress {
   readonly what: string;
   readonly doneBytes: number;
   readonly totalBytes: number | null;
 }
 
 export interface ByteProgress {
-  show(passing: Passing): void;
+  show(progress: TaskProgress): void;
   /** Clears the progress line on a terminal, so that the next output starts on an empty line. */
   end(): void;
 }
@@ -17,7 +17,7 @@ export interface ByteProgress {
 const barCells = 30;
 const plainStepPercent = 25;
 /** Without a terminal, smaller tasks show no progress, because they finish too quickly. */
-const plainLeastBytes = 8 * 2 ** 20;
+const plainMinBytes = 8 * 2 ** 20;
 const clearLine = '\r\u001b[K';
 
 /**
@@ -28,7 +28,7 @@ export function byteProgress(terminal: Pick<Terminal, 'err' | 'errIsTerminal'>):
   let shown = '';
   return {
     show({ what, doneBytes, totalBytes }) {
-      if (!terminal.errIsTerminal && (totalBytes ?? 0) < plainLeastBytes) return;
+      if (!terminal.errIsTerminal && (totalBytes ?? 0) < plainMinBytes) return;
       const percent = percentOf(doneBytes, totalBytes);
       const step = terminal.errIsTerminal
         ? percent

@@ -1,4 +1,4 @@
-import { shellWord } from '../../errors/shown.ts';
+import { shellQuote } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
 
 /**
@@ -6,16 +6,16 @@ import type { Invocation } from '../command.ts';
  * with `...`.
  */
 export function commandLineWith(
-  further: string,
+  extraFlags: string,
   { command, flags, args }: Pick<Invocation, 'command' | 'flags' | 'args'>,
 ): string {
   const given = flags.given
-    .filter(({ option }) => !further.split(' ').includes(`--${option}`))
+    .filter(({ option }) => !extraFlags.split(' ').includes(`--${option}`))
     .map(({ option, text }) => {
       const { kind, secret } = command.flags[option] ?? {};
       if (kind?.placeholder === null)
         return text === 'true' ? `--${option}` : `--${option}=${text}`;
-      return `--${option} ${secret ? '...' : shellWord(text)}`;
+      return `--${option} ${secret ? '...' : shellQuote(text)}`;
     });
-  return ['e2d', ...command.words, ...args.map(shellWord), ...given, further].join(' ');
+  return ['e2d', ...command.words, ...args.map(shellQuote), ...given, extraFlags].join(' ');
 }

@@ -38,9 +38,9 @@ export async function confirm(question: Question): Promise<void> {
   lines.once('SIGINT', () => ctrlC.abort());
   const ended = anySignal([signal, ctrlC.signal]);
   try {
-    const asked = lines.question(`${sentence} Enter "${word}" to confirm: `, { signal: ended });
+    const answer = lines.question(`${sentence} Enter "${word}" to confirm: `, { signal: ended });
     // Ctrl-D counts as "no".
-    const typed = await asked.catch(() => '');
+    const typed = await answer.catch(() => '');
     if (ended.aborted) {
       throw new E2dError('Cancelled. Nothing was changed.', {
         code: 'E2D_INTERRUPTED',

@@ -1,8 +1,8 @@
 import { largest } from '../../../machines/largest.ts';
-import { harmless, shortened } from '../../errors/shown.ts';
+import { sanitize, truncateText } from '../../errors/shown.ts';
 
 /** Longer cells are truncated. No value from e2d or etcd is this long. */
-const longestCell = 300;
+const maxCellLength = 300;
 const gap = '  ';
 
 /**
@@ -13,11 +13,11 @@ const gap = '  ';
 export function table(
   header: readonly string[],
   given: readonly (readonly string[])[],
-  spare: readonly string[] = [],
+  droppable: readonly string[] = [],
   width: number = process.stdout.columns || Number.POSITIVE_INFINITY,
 ): string[] {
   const rows = [header, ...given].map((row) =>
-    header.map((_, column) => harmless(shortened(row[column] ?? '', longestCell))),
+    header.map((_, column) => sanitize(truncateText(row[column] ?? '', maxCellLength))),
   );
   const widths = header.map((_, column) => largest(rows.map((row) => row[column]?.length ?? 0)));
   const lines = rows.map((row) =>
@@ -26,9 +26,10 @@ export function table(
       .join(gap)
       .trimEnd(),
   );
-  const [least, ...others] = spare;
+  const [leastImportant, ...others] = droppable;
   const isTooWide = lines.some((line) => line.length > width);
-  if (!isTooWide || least === undefined) return lines;
-  const without = (row: readonly string[]) => row.filter((_, column) => header[column] !== least);
+  if (!isTooWide || leastImportant === undefined) return lines;
+  const without = (row: readonly string[]) =>
+    row.filter((_, column) => header[column] !== leastImportant);
   return table(without(header), given.map(without), others, width);
 }

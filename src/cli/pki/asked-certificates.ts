@@ -1,11 +1,11 @@
 import { dirname, join, resolve } from 'node:path';
-import { thisMachine } from '../../config/host-environment.ts';
+import { realHostEnvironment } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import type { PairFiles } from '../../pki/certificate-files.ts';
 import { type Profile, profiles } from '../../pki/profiles.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
-import { type AuthorityFiles, textFlag } from './session.ts';
+import { type CaFiles, textFlag } from './session.ts';
 
 /** A certificate and key from the node's configuration, and the CA that should sign it. */
 export interface NodeCertificate extends PairFiles {
@@ -13,7 +13,7 @@ export interface NodeCertificate extends PairFiles {
   readonly caCertFile: string;
 }
 
-export interface SelectedCertificates extends AuthorityFiles {
+export interface SelectedCertificates extends CaFiles {
   /** The node's certificates. Empty if the command names files or a directory. */
   readonly ofNode: readonly NodeCertificate[];
   /** The directory to search for other certificates. */
@@ -29,8 +29,8 @@ export interface SelectedCertificates extends AuthorityFiles {
  */
 export async function selectCertificates(invocation: Invocation): Promise<SelectedCertificates> {
   const { command, flags, args } = invocation;
-  const environment = thisMachine();
-  const at = (written: string) => resolve(environment.cwd, written);
+  const environment = realHostEnvironment();
+  const resolvePath = (written: string) => resolve(environment.cwd, written);
   const namedDir = textFlag('dir', invocation);
   const isOfNode = args.length === 0 && namedDir === undefined;
   const values = await loadValues({ help: helpOf(command), flags, isOfNode }, environment);
@@ -39,18 +39,18 @@ export async function selectCertificates(invocation: Invocation): Promise<Select
   const pairs = named.flatMap((profile) => {
     const [certFile, keyFile] = [values[`${profile}-cert`], values[`${profile}-key`]];
     if (certFile === undefined || keyFile === undefined) return [];
-    return [{ profile, certFile: at(certFile), keyFile: at(keyFile) }];
+    return [{ profile, certFile: resolvePath(certFile), keyFile: resolvePath(keyFile) }];
   });
   const isInConfig = pairs.length > 0 && caCert !== undefined;
-  const dir = at(namedDir ?? (isInConfig ? dirname(caCert) : '.'));
-  const caCertFile = caCert === undefined ? join(dir, 'ca.crt') : at(caCert);
+  const dir = resolvePath(namedDir ?? (isInConfig ? dirname(caCert) : '.'));
+  const caCertFile = caCert === undefined ? join(dir, 'ca.crt') : resolvePath(caCert);
   const signerOf = (profile: Profile) =>
-    profile === 'peer' && peerCaCert !== undefined ? at(peerCaCert) : caCertFile;
+    profile === 'peer' && peerCaCert !== undefined ? resolvePath(peerCaCert) : caCertFile;
   return {
     ofNode: pairs.map((pair) => ({ ...pair, caCertFile: signerOf(pair.profile) })),
     dir,
     caCertFile,
-    caKeyFile: caKey === undefined ? join(dir, 'ca.key') : at(caKey),
+    caKeyFile: caKey === undefined ? join(dir, 'ca.key') : resolvePath(caKey),
     isAuthorityNamed: caCert !== undefined,
   };
 }

@@ -4,8 +4,8 @@ import {
   durationWithin,
   file,
   type Kind,
-  longestAgeMs,
   matching,
+  maxAgeMs,
   toggle,
 } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
@@ -14,11 +14,11 @@ import { profiles } from '../../pki/profiles.ts';
 import type { Command } from '../command.ts';
 import { etcdAsE2d, json, nodeSelectionFlags } from '../common-flags.ts';
 
-const shortestLifeMs = 10_000;
+const minLifetimeMs = 10_000;
 
 const lifetimeKind = durationWithin(
-  shortestLifeMs,
-  longestAgeMs,
+  minLifetimeMs,
+  maxAgeMs,
   'a duration from 10s to 100y, such as 24h, 90d or 5y',
 );
 

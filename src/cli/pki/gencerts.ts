@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { thisMachine } from '../../config/host-environment.ts';
+import { realHostEnvironment } from '../../config/host-environment.ts';
 import { firstReachableAddress } from '../../config/hosts.ts';
 import { defaultCommonNames, type Profile, profiles } from '../../pki/profiles.ts';
 import type { Invocation } from '../command.ts';
@@ -9,7 +9,7 @@ import { hostsFlag, issueAndWrite, pairIn, textFlag } from './session.ts';
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   const dir = resolve(textFlag('output-dir', invocation) ?? '.');
-  const detected = firstReachableAddress(thisMachine().networkInterfaces());
+  const detected = firstReachableAddress(realHostEnvironment().networkInterfaces());
   const hosts = [...hostsFlag(invocation), ...(detected === undefined ? [] : [detected])];
   if (hosts.length === 0) {
     invocation.terminal.err(
@@ -17,13 +17,13 @@ export async function run(invocation: Invocation): Promise<number> {
         'loopback addresses and --hosts is not set.\n',
     );
   }
-  const orders = profiles.map((profile) => ({
+  const requests = profiles.map((profile) => ({
     profile,
     commonName: defaultCommonNames[profile],
     hosts: hostsOf(profile, hosts),
     files: pairIn(dir, profile),
   }));
-  await issueAndWrite(orders, invocation);
+  await issueAndWrite(requests, invocation);
   return 0;
 }
 

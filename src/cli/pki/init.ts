@@ -1,19 +1,19 @@
-import { createAuthority, openAuthority } from '../../pki/authority.ts';
+import { createCa, openAuthority } from '../../pki/authority.ts';
 import { checkOutputPaths, filesOf, writeFiles } from '../../pki/certificate-files.ts';
 import type { KeyAlgorithm } from '../../pki/keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { isOn, ownFlag, refuseBadFlags } from '../own-flags.ts';
-import { authorityFiles, reportWrittenCertificates, textFlag } from './session.ts';
+import { caFiles, reportWrittenCertificates, textFlag } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
-  const { caCertFile: certFile, caKeyFile: keyFile } = authorityFiles(invocation);
+  const { caCertFile: certFile, caKeyFile: keyFile } = caFiles(invocation);
   await checkOutputPaths([certFile, keyFile], {
     force: isOn('force', invocation),
     forced: commandLineWith('--force', invocation),
   });
-  const pair = await createAuthority({
+  const pair = await createCa({
     algorithm: ownFlag('algorithm', invocation) as KeyAlgorithm,
     commonName: textFlag('name', invocation) ?? '',
     lifetimeMs: Number(ownFlag('lifetime', invocation)),

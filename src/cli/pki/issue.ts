@@ -7,8 +7,8 @@ import { hostsFlag, issueAndWrite, pairIn, textFlag } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
-  const asked = textFlag('profile', invocation);
-  const profile = profiles.find((one) => one === asked);
+  const profileName = textFlag('profile', invocation);
+  const profile = profiles.find((one) => one === profileName);
   const role = textFlag('role', invocation);
   if (profile === undefined) {
     throw usageError(`--profile is required: one of ${profiles.join(', ')}.`, invocation);
@@ -28,13 +28,13 @@ export async function run(invocation: Invocation): Promise<number> {
     throw usageError('--name root is reserved. Run "e2d etcd root-issue" instead.', invocation);
   }
   const dir = resolve(textFlag('output-dir', invocation) ?? '.');
-  const order = {
+  const request = {
     profile,
     commonName: name ?? defaultCommonNames[profile],
     organizations: role === 'viewer' || role === 'operator' ? [roleOrganizations[role]] : [],
     hosts: hostsFlag(invocation),
     files: pairIn(dir, name ?? profile),
   };
-  await issueAndWrite([order], invocation);
+  await issueAndWrite([request], invocation);
   return 0;
 }

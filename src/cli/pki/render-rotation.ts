@@ -1,7 +1,7 @@
 import { isUnderWay, type RotationPhase } from '../../../machines/certificates/progress.ts';
 import type { RotationState } from '../../certificates/rotation/carry-out-rotation.ts';
 import { type MemberProgress, progressOf } from '../../certificates/rotation/reported-parts.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import { table } from '../output/table.ts';
@@ -36,29 +36,29 @@ export function rotationLines(state: RotationState, now: Date): readonly string[
   const progress = progressOf({ ...state, rotation }, now);
   const rows = progress.map(({ name, standing, step }) => [
     name,
-    standing === null ? '-' : wordsOf(standing.files),
-    standing?.etcd == null ? '-' : wordsOf(standing.etcd),
-    standing === null ? '-' : wordsOf(standing.certificates),
+    standing === null ? '-' : summarizeParts(standing.files),
+    standing?.etcd == null ? '-' : summarizeParts(standing.etcd),
+    standing === null ? '-' : summarizeParts(standing.certificates),
     // After the rotation, a member that never reported the last phase no longer blocks it.
     step === 'unheard' && !isUnderWay(rotation.phase) ? steps.done : steps[step],
   ]);
   const header = ['MEMBER', 'FILES TRUST', 'ETCD TRUSTS', 'CERT ISSUER', 'STATUS'];
   return [
     phaseLine(rotation),
-    ...(['old', 'new'] as const).map((which) => `  ${which}  ${authorityLine(rotation[which])}`),
+    ...(['old', 'new'] as const).map((which) => `  ${which}  ${caLine(rotation[which])}`),
     ...table(header, rows, ['FILES TRUST', 'ETCD TRUSTS', 'CERT ISSUER']),
     ...progress.flatMap(problemLines),
   ];
 }
 
 export function problemLines({ name, problems }: Pick<MemberProgress, 'name' | 'problems'>) {
-  return problems.map((problem) => harmless(`${name}: ${problem}`));
+  return problems.map((problem) => sanitize(`${name}: ${problem}`));
 }
 
 /** Returns the state of a CA rotation for `--json`. */
 export function rotationJson(state: RotationState, now: Date) {
   const { rotation, members, reports, reissued } = state;
-  const untold = members.map(({ id, name }) => ({
+  const membersWithoutRotation = members.map(({ id, name }) => ({
     memberId: id,
     name,
     step: reports.has(id) ? null : 'unheard',
@@ -67,13 +67,13 @@ export function rotationJson(state: RotationState, now: Date) {
   }));
   return {
     rotation,
-    members: rotation === null ? untold : progressOf({ ...state, rotation }, now),
+    members: rotation === null ? membersWithoutRotation : progressOf({ ...state, rotation }, now),
     reissued: Object.fromEntries(reissued),
   };
 }
 
 /** Returns a line for each new step and each new problem of a member. */
-export function newsOf(
+export function progressChanges(
   before: readonly MemberProgress[],
   after: readonly MemberProgress[],
 ): readonly string[] {
@@ -84,24 +84,24 @@ export function newsOf(
     const problems = problemLines({ ...one, problems: one.problems.filter(isNew) });
     return last?.step === one.step
       ? problems
-      : [harmless(`${one.name}: ${steps[one.step]}.`), ...problems];
+      : [sanitize(`${one.name}: ${steps[one.step]}.`), ...problems];
   });
 }
 
 function unheard({ members, reports }: RotationState): readonly string[] {
   return members
     .filter(({ id }) => !reports.has(id))
-    .map(({ id, name }) => harmless(`Member ${name || id} has not reported which CAs it trusts.`));
+    .map(({ id, name }) => sanitize(`Member ${name || id} has not reported which CAs it trusts.`));
 }
 
-function authorityLine({ certificate, fingerprint }: Rotation['old']): string {
+function caLine({ certificate, fingerprint }: Rotation['old']): string {
   const [named] = readCertificates(certificate);
   const until = named?.notAfter.toISOString() ?? 'unknown';
-  return harmless(`"${named?.subject ?? ''}", expires ${until}, SHA-256 ${fingerprint}`);
+  return sanitize(`"${named?.subject ?? ''}", expires ${until}, SHA-256 ${fingerprint}`);
 }
 
 /** Returns one value such as `both`, or `new/old` if the parts differ. */
-function wordsOf(parts: readonly string[]): string {
+function summarizeParts(parts: readonly string[]): string {
   const changed = parts.filter((part) => part !== 'neither' && part !== 'other');
   return [...new Set(changed)].sort().join('/') || 'other';
 }

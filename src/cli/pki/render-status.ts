@@ -6,26 +6,26 @@ import type { CheckedCertificateFile } from './survey.ts';
 
 const header = ['FILE', 'NAME', 'USAGE', 'HOSTS', 'EXPIRES', 'LEFT', 'KEY', 'SIGNED BY'];
 /** Columns to drop on a narrow terminal, least important first. */
-const spare = ['KEY', 'SIGNED BY', 'HOSTS', 'USAGE', 'EXPIRES', 'NAME'];
+const droppableColumns = ['KEY', 'SIGNED BY', 'HOSTS', 'USAGE', 'EXPIRES', 'NAME'];
 /** Certificates that expire within this time get a warning. */
-const soonMs = 30 * 86_400_000;
+const expiryWarningMs = 30 * 86_400_000;
 
 /** Renders certificates as a table, followed by their problems. */
 export function renderCertificates(all: readonly CheckedCertificateFile[], now: Date): string {
-  const folder = commonDirectory(all.map(({ file }) => file));
+  const directory = commonDirectory(all.map(({ file }) => file));
   const rows = all.flatMap(({ file, certificates }) =>
-    certificates.map((one) => row(relative(folder, file), one, now)),
+    certificates.map((one) => row(relative(directory, file), one, now)),
   );
   const problems = all.flatMap((one) => one.problems);
-  const soon = all.flatMap(({ file, certificates }) =>
+  const expiryWarnings = all.flatMap(({ file, certificates }) =>
     certificates
       .map(({ notAfter }) => notAfter.getTime() - now.getTime())
-      .filter((leftMs) => leftMs > 0 && leftMs < soonMs)
+      .filter((leftMs) => leftMs > 0 && leftMs < expiryWarningMs)
       .map((leftMs) => `${file} expires in ${formatAge(leftMs)}.`),
   );
   return [
-    ...(rows.length > 0 ? table(header, rows, spare) : []),
-    ...(soon.length > 0 ? ['', ...soon] : []),
+    ...(rows.length > 0 ? table(header, rows, droppableColumns) : []),
+    ...(expiryWarnings.length > 0 ? ['', ...expiryWarnings] : []),
     ...(problems.length > 0 ? ['', ...problems.map((problem) => `PROBLEM: ${problem}`)] : []),
     '',
   ].join('\n');
@@ -33,10 +33,10 @@ export function renderCertificates(all: readonly CheckedCertificateFile[], now: 
 
 /** Returns the deepest directory that contains all of the files. */
 function commonDirectory([first = '', ...others]: readonly string[]): string {
-  let folder = dirname(first);
-  const isIn = (file: string) => file.startsWith(folder === sep ? sep : `${folder}${sep}`);
-  while (!others.every(isIn)) folder = dirname(folder);
-  return folder;
+  let directory = dirname(first);
+  const isIn = (file: string) => file.startsWith(directory === sep ? sep : `${directory}${sep}`);
+  while (!others.every(isIn)) directory = dirname(directory);
+  return directory;
 }
 
 function row(file: string, one: Certificate, now: Date): readonly string[] {

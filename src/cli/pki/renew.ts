@@ -4,19 +4,13 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { isFile } from '../../files/is-file.ts';
 import type { Authority, IssuedPair, RenewOptions } from '../../pki/authority.ts';
 import { filesOf, type PairFiles, writeFiles } from '../../pki/certificate-files.ts';
-import { pkiFailure } from '../../pki/failure.ts';
+import { pkiError } from '../../pki/failure.ts';
 import { profiles } from '../../pki/profiles.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { ownFlag } from '../own-flags.ts';
 import { type SelectedCertificates, selectCertificates } from './asked-certificates.ts';
-import {
-  authorityOf,
-  findKeyFileFor,
-  pairIn,
-  readText,
-  reportWrittenCertificates,
-} from './session.ts';
+import { findKeyFileFor, loadCa, pairIn, readText, reportWrittenCertificates } from './session.ts';
 
 /** A certificate and key to renew, and the certificate of the CA that signs it. */
 interface SignedFiles extends PairFiles {
@@ -29,9 +23,9 @@ interface Signable extends SignedFiles {
 
 /** Issues all certificates before writing any, so that nothing changes if one of them fails. */
 export async function run(invocation: Invocation): Promise<number> {
-  const asked = await selectCertificates(invocation);
-  const files = await filesToRenew(invocation, asked);
-  const signable = await withAuthorities(files, asked.caKeyFile, invocation);
+  const selected = await selectCertificates(invocation);
+  const files = await filesToRenew(invocation, selected);
+  const signable = await withCas(files, selected.caKeyFile, invocation);
   const lifetime = ownFlag('lifetime', invocation);
   const options = {
     now: new Date(),
@@ -54,25 +48,25 @@ export async function run(invocation: Invocation): Promise<number> {
  * Opens the CA of each certificate. Peers may use a separate CA, so certificates that the given key
  * cannot sign are skipped with a warning. Rejects if all are skipped.
  */
-async function withAuthorities(
+async function withCas(
   files: readonly SignedFiles[],
   caKeyFile: string,
   invocation: Invocation,
 ): Promise<readonly Signable[]> {
   const signable: Signable[] = [];
-  const leftOut: (SignedFiles & { readonly problem: E2dError })[] = [];
+  const skipped: (SignedFiles & { readonly problem: E2dError })[] = [];
   for (const one of files) {
     try {
-      const authority = await authorityOf({ caCertFile: one.caCertFile, caKeyFile });
+      const authority = await loadCa({ caCertFile: one.caCertFile, caKeyFile });
       signable.push({ ...one, authority });
     } catch (problem) {
       if (!(problem instanceof E2dError) || problem.code !== 'E2D_PKI_AUTHORITY') throw problem;
-      leftOut.push({ ...one, problem });
+      skipped.push({ ...one, problem });
     }
   }
-  const [first] = leftOut;
+  const [first] = skipped;
   if (first !== undefined && signable.length === 0) throw first.problem;
-  for (const { certFile, caCertFile, problem } of leftOut) {
+  for (const { certFile, caCertFile, problem } of skipped) {
     invocation.terminal.err(
       `Warning: ${certFile} was not renewed. ${problem.message} To renew it, run this with KEY ` +
         `set to the private key of ${caCertFile}: ` +
@@ -90,8 +84,8 @@ async function renew(
   return authority.renew(old, options).catch((error: unknown) => {
     if (!(error instanceof E2dError)) throw error;
     const { code, message } = error;
-    const told = `Cannot renew ${path}, so nothing was written. ${message}`;
-    throw new E2dError(told, { code, cause: error });
+    const errorMessage = `Cannot renew ${path}, so nothing was written. ${message}`;
+    throw new E2dError(errorMessage, { code, cause: error });
   });
 }
 
@@ -116,11 +110,11 @@ async function filesToRenew(
   const signed = (pair: PairFiles) => ({ ...pair, caCertFile });
   if (args.length > 0) return (await Promise.all(args.map(withKey))).map(signed);
   if (ofNode.length > 0) return ofNode;
-  const places = profiles.map((profile) => pairIn(dir, profile));
-  const found = await Promise.all(places.map(({ certFile }) => isFile(certFile)));
-  const present = places.filter((_, at) => found[at] === true);
+  const candidates = profiles.map((profile) => pairIn(dir, profile));
+  const found = await Promise.all(candidates.map(({ certFile }) => isFile(certFile)));
+  const present = candidates.filter((_, at) => found[at] === true);
   if (present.length > 0) return present.map(signed);
-  throw pkiFailure(
+  throw pkiError(
     'E2D_PKI_FILE',
     `Found none of ${profiles.map((profile) => `${profile}.crt`).join(', ')} in ${dir}.`,
   );
@@ -130,5 +124,5 @@ async function withKey(given: string): Promise<PairFiles> {
   const certFile = resolve(given);
   const keyFile = await findKeyFileFor(certFile);
   if (keyFile !== undefined) return { certFile, keyFile };
-  throw pkiFailure('E2D_PKI_FILE', `Cannot find the key for ${certFile} in the same directory.`);
+  throw pkiError('E2D_PKI_FILE', `Cannot find the key for ${certFile} in the same directory.`);
 }

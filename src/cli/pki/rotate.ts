@@ -4,16 +4,16 @@ import { mayDropOldCa } from '../../../machines/certificates/next-move.ts';
 import { isUnderWay } from '../../../machines/certificates/progress.ts';
 import {
   abortRotation,
+  advanceRotation,
   beginRotation,
-  moveOn,
   type RotationState,
 } from '../../certificates/rotation/carry-out-rotation.ts';
-import { reportedParts } from '../../certificates/rotation/reported-parts.ts';
+import { readMemberReports } from '../../certificates/rotation/reported-parts.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import { type Authority, type KeyPair, openAuthority } from '../../pki/authority.ts';
@@ -24,31 +24,31 @@ import { helpOf, isOn, refuseBadFlags } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { rotationJson, rotationLines } from './render-rotation.ts';
 import { RotationProgress } from './rotation-progress.ts';
-import { type Asked, RotationEtcd } from './rotation-session.ts';
+import { RotationEtcd, type RotationRead } from './rotation-session.ts';
 import { readText, textFlag } from './session.ts';
 
-const lookEveryMs = 1_000;
+const pollIntervalMs = 1_000;
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
-  refuseBadMix(invocation);
+  refuseConflictingFlags(invocation);
   return inSession(invocation, async (session) => {
     const config = await nodeConfigOf(invocation, session);
-    const authority = await newAuthority(invocation, session);
+    const authority = await loadNewCa(invocation, session);
     const progress = new RotationProgress(invocation.terminal);
     const etcd = await RotationEtcd.open(config, {
       authority,
       signal: session.signal,
-      onTrouble: (sentence) => progress.trouble(sentence),
+      onTrouble: (message) => progress.trouble(message),
     });
     try {
-      if (isOn('status', invocation)) return tell((await etcd.state()).state, invocation);
-      const old = authority === null ? null : () => oldAuthority(invocation, session, config);
-      const carrying = { etcd, authority, old, progress, session, invocation };
-      const ended = await carryOut(carrying);
-      return tell(ended, invocation);
+      if (isOn('status', invocation)) return printState((await etcd.state()).state, invocation);
+      const old = authority === null ? null : () => loadOldCa(invocation, session, config);
+      const context = { etcd, authority, old, progress, session, invocation };
+      const ended = await runRotation(context);
+      return printState(ended, invocation);
     } catch (problem) {
-      if (session.signal.aborted) invocation.terminal.err(`${resumable}\n`);
+      if (session.signal.aborted) invocation.terminal.err(`${resumeHint}\n`);
       throw problem;
     } finally {
       etcd.close();
@@ -56,7 +56,7 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-const resumable = 'Run the command again at any time to resume the CA rotation.';
+const resumeHint = 'Run the command again at any time to resume the CA rotation.';
 
 interface RotationParts {
   readonly etcd: RotationEtcd;
@@ -70,22 +70,24 @@ interface RotationParts {
 type Outcome = 'begun' | 'goes-on' | 'over';
 
 /** Advances the CA rotation until this command has nothing left to do. */
-async function carryOut(parts: RotationParts): Promise<RotationState> {
+async function runRotation(parts: RotationParts): Promise<RotationState> {
   const { etcd, progress, session, invocation } = parts;
   let hasBegun = false;
   for (let isFirst = true; ; isFirst = false) {
-    const asked = await etcd.state();
-    if (isFirst && isOn('drop-old', invocation)) refuseEarlyDrop(asked.state, parts.authority);
-    progress.show(asked.state, systemClock.wallTime());
-    const outcome: Outcome = await step(asked, { ...parts, hasBegun }).catch((problem: unknown) => {
-      if (!(problem instanceof EtcdFault)) throw problem;
-      progress.trouble(`The request to etcd failed (${problem.message}). Retrying.`);
-      return 'goes-on';
-    });
-    if (outcome === 'over') return asked.state;
-    const { rotation } = asked.state;
+    const current = await etcd.state();
+    if (isFirst && isOn('drop-old', invocation)) refuseEarlyDrop(current.state, parts.authority);
+    progress.show(current.state, systemClock.wallTime());
+    const outcome: Outcome = await step(current, { ...parts, hasBegun }).catch(
+      (problem: unknown) => {
+        if (!(problem instanceof EtcdFault)) throw problem;
+        progress.trouble(`The request to etcd failed (${problem.message}). Retrying.`);
+        return 'goes-on';
+      },
+    );
+    if (outcome === 'over') return current.state;
+    const { rotation } = current.state;
     hasBegun ||= outcome === 'begun' || (rotation !== null && !isEnded(rotation, true));
-    await pause(lookEveryMs, undefined, { signal: session.signal });
+    await pause(pollIntervalMs, undefined, { signal: session.signal });
   }
 }
 
@@ -95,9 +97,9 @@ async function carryOut(parts: RotationParts): Promise<RotationState> {
  */
 function refuseEarlyDrop(state: RotationState, authority: Authority | null): void {
   const { rotation } = state;
-  const hasBegun = rotation !== null && !isEnded(rotation, isAnother(authority, rotation));
+  const hasBegun = rotation !== null && !isEnded(rotation, isDifferentCa(authority, rotation));
   const now = systemClock.wallTime();
-  if (hasBegun && mayDropOldCa(rotation, reportedParts({ ...state, rotation }, now))) return;
+  if (hasBegun && mayDropOldCa(rotation, readMemberReports({ ...state, rotation }, now))) return;
   throw new E2dError(
     'Cannot drop the old CA yet: clients first need certificates from the new CA.',
     {
@@ -110,7 +112,7 @@ function refuseEarlyDrop(state: RotationState, authority: Authority | null): voi
 }
 
 async function step(
-  { state, endpoint, bounds }: Asked,
+  { state, endpoint, bounds }: RotationRead,
   parts: RotationParts & { readonly hasBegun: boolean },
 ): Promise<Outcome> {
   const { authority, old, progress, invocation, hasBegun } = parts;
@@ -121,24 +123,24 @@ async function step(
     await abortRotation(state, { endpoint, now, bounds });
     return 'goes-on';
   }
-  const carrying = { endpoint, now, bounds, mayDropOld: isOn('drop-old', invocation) };
-  const isOfOther = isAnother(authority, rotation);
+  const context = { endpoint, now, bounds, mayDropOld: isOn('drop-old', invocation) };
+  const isOtherCa = isDifferentCa(authority, rotation);
   // If another operator aborted the rotation meanwhile, do not start a new one.
   const isAborted = rotation?.phase === 'abort' || (hasBegun && rotation?.phase === 'aborted');
   if (!isAbort && isAborted) throw abortedError();
-  if (authority !== null && old !== null && (rotation === null || isEnded(rotation, isOfOther))) {
-    const begun = await beginRotation(state, await old(), { ...carrying, authority });
+  if (authority !== null && old !== null && (rotation === null || isEnded(rotation, isOtherCa))) {
+    const begun = await beginRotation(state, await old(), { ...context, authority });
     if (begun) progress.say('CA rotation started.');
     return begun ? 'begun' : 'goes-on';
   }
   if (rotation === null) return 'over';
-  if (!isAbort && isOfOther) throw another(rotation);
-  const made = await moveOn({ ...state, rotation }, { ...carrying, authority });
-  for (const { member, role, subject } of made.kind === 'reissue' ? made.certificates : []) {
-    progress.say(harmless(`Reissued the ${role} certificate of ${member} ("${subject}").`));
+  if (!isAbort && isOtherCa) throw otherRotationError(rotation);
+  const result = await advanceRotation({ ...state, rotation }, { ...context, authority });
+  for (const { member, role, subject } of result.kind === 'reissue' ? result.certificates : []) {
+    progress.say(sanitize(`Reissued the ${role} certificate of ${member} ("${subject}").`));
   }
-  if (made.kind === 'held') progress.say(held);
-  const isOver = made.kind === 'held' || !isUnderWay(rotation.phase);
+  if (result.kind === 'held') progress.say(held);
+  const isOver = result.kind === 'held' || !isUnderWay(rotation.phase);
   return isOver ? 'over' : 'goes-on';
 }
 
@@ -147,7 +149,7 @@ const held =
   'command again with --drop-old. After that, certificates from the old CA are rejected.';
 
 /** Checks whether a CA is given and differs from the rotation's new CA. */
-function isAnother(authority: Authority | null, rotation: Rotation | null): boolean {
+function isDifferentCa(authority: Authority | null, rotation: Rotation | null): boolean {
   return authority !== null && fingerprintOf(authority) !== rotation?.new.fingerprint;
 }
 
@@ -155,11 +157,11 @@ function isAnother(authority: Authority | null, rotation: Rotation | null): bool
  * Checks whether a rotation is over, so that a new one may start. A completed rotation counts only
  * if a different CA is given. Otherwise the command just reports it.
  */
-function isEnded({ phase }: Rotation, isOfOther: boolean): boolean {
-  return phase === 'aborted' || (phase === 'done' && isOfOther);
+function isEnded({ phase }: Rotation, isOtherCa: boolean): boolean {
+  return phase === 'aborted' || (phase === 'done' && isOtherCa);
 }
 
-function tell(state: RotationState, invocation: Invocation): number {
+function printState(state: RotationState, invocation: Invocation): number {
   const now = systemClock.wallTime();
   const text = isOn('json', invocation)
     ? JSON.stringify(rotationJson(state, now), null, 2)
@@ -168,21 +170,21 @@ function tell(state: RotationState, invocation: Invocation): number {
   return 0;
 }
 
-function refuseBadMix(invocation: Invocation): void {
+function refuseConflictingFlags(invocation: Invocation): void {
   const wanted = ['status', 'abort', 'drop-old'].filter((name) => isOn(name, invocation));
   const given = ['new-ca-cert', 'new-ca-key'].filter((name) => textFlag(name, invocation));
   const problems: string[] = [];
   if (wanted.length > 1) {
     problems.push(`${wanted.map((name) => `--${name}`).join(' and ')} cannot be used together.`);
   }
-  const isForAll = wanted.length === 0 || wanted[0] === 'drop-old';
-  if (isForAll && given.length < 2) {
+  const needsNewCa = wanted.length === 0 || wanted[0] === 'drop-old';
+  if (needsNewCa && given.length < 2) {
     problems.push('--new-ca-cert and --new-ca-key are required to sign the new certificates.');
   }
   if (problems.length > 0) throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
 }
 
-async function newAuthority(
+async function loadNewCa(
   invocation: Invocation,
   { environment }: Session,
 ): Promise<Authority | null> {
@@ -198,14 +200,14 @@ async function newAuthority(
  * Returns the old CA with its key: the one named by a flag, or else the only one in `--ca-cert`
  * that is not the new CA.
  */
-async function oldAuthority(
+async function loadOldCa(
   invocation: Invocation,
   { environment }: Session,
   { tls, caKeyFile }: Pick<NodeConfig, 'tls' | 'caKeyFile'>,
 ): Promise<KeyPair> {
   const namedKey = textFlag('old-ca-key', invocation);
   const keyFile = namedKey === undefined ? caKeyFile : resolve(environment.cwd, namedKey);
-  if (keyFile === null) throw withoutOldKey();
+  if (keyFile === null) throw missingOldKeyError();
   const named = textFlag('old-ca-cert', invocation);
   const path = named === undefined ? tls?.caCertFile : resolve(environment.cwd, named);
   const pem = path === undefined ? '' : await readText(path);
@@ -216,7 +218,7 @@ async function oldAuthority(
   return { certificate, key: await readText(keyFile) };
 }
 
-function withoutOldKey(): E2dError {
+function missingOldKeyError(): E2dError {
   return new E2dError('The key of the old CA is required to authorize the new CA.', {
     code: 'E2D_ROTATION_REFUSED',
     remedy: 'Pass it with --old-ca-key. If the key is lost, see docs/security/ca-rotation.md.',
@@ -234,7 +236,7 @@ function abortedError(): E2dError {
   });
 }
 
-function another(rotation: Rotation): E2dError {
+function otherRotationError(rotation: Rotation): E2dError {
   return new E2dError(
     'Another CA rotation is in progress, to the CA with SHA-256 fingerprint ' +
       `${rotation.new.fingerprint}.`,

@@ -1,8 +1,8 @@
 import type { RotationState } from '../../certificates/rotation/carry-out-rotation.ts';
 import { type MemberProgress, progressOf } from '../../certificates/rotation/reported-parts.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { Terminal } from '../output/terminal.ts';
-import { newsOf, phaseLine, rotationLines } from './render-rotation.ts';
+import { phaseLine, progressChanges, rotationLines } from './render-rotation.ts';
 
 const csi = '\u001b[';
 /**
@@ -19,14 +19,14 @@ export class RotationProgress {
   #phase = '';
   #members: readonly MemberProgress[] = [];
   #drawn = '';
-  #trouble = '';
+  #lastError = '';
 
   constructor(terminal: Terminal) {
     this.#terminal = terminal;
   }
 
   show(state: RotationState, now: Date): void {
-    this.#trouble = '';
+    this.#lastError = '';
     if (state.rotation === null) return;
     if (this.#terminal.errIsTerminal) {
       this.#draw(rotationLines(state, now));
@@ -36,7 +36,8 @@ export class RotationProgress {
     const members = progressOf({ ...state, rotation: state.rotation }, now);
     const isNewPhase = line !== this.#phase;
     if (isNewPhase) this.say(line);
-    for (const news of newsOf(isNewPhase ? [] : this.#members, members)) this.say(news);
+    for (const change of progressChanges(isNewPhase ? [] : this.#members, members))
+      this.say(change);
     this.#phase = line;
     this.#members = members;
   }
@@ -48,10 +49,10 @@ export class RotationProgress {
   }
 
   /** Prints a problem, and suppresses repeats until the cluster answers again. */
-  trouble(sentence: string): void {
-    if (sentence === this.#trouble) return;
-    this.#trouble = sentence;
-    this.say(harmless(sentence));
+  trouble(message: string): void {
+    if (message === this.#lastError) return;
+    this.#lastError = message;
+    this.say(sanitize(message));
   }
 
   /** Draws over the previous table, unless a line was written since. */
@@ -59,8 +60,8 @@ export class RotationProgress {
     const text = `${lines.join('\n')}\n`;
     if (text === this.#drawn) return;
     const height = this.#drawn.split('\n').length - 1;
-    const back = height === 0 ? '' : `${csi}${height}A${csi}J`;
-    this.#terminal.err(`${noWrap}${back}${text}${wrap}`);
+    const erasePrevious = height === 0 ? '' : `${csi}${height}A${csi}J`;
+    this.#terminal.err(`${noWrap}${erasePrevious}${text}${wrap}`);
     this.#drawn = text;
   }
 }

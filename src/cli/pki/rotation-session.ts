@@ -16,7 +16,7 @@ import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import type { Authority } from '../../pki/authority.ts';
 
-export interface Asked {
+export interface RotationRead {
   readonly state: RotationState;
   /** The member that answered. */
   readonly endpoint: EtcdEndpoint;
@@ -26,7 +26,7 @@ export interface Asked {
 interface RotationEtcdParts {
   readonly authority: Authority | null;
   readonly signal: AbortSignal;
-  readonly onTrouble: (sentence: string) => void;
+  readonly onTrouble: (message: string) => void;
 }
 
 /**
@@ -39,7 +39,7 @@ export class RotationEtcd {
   readonly #pool: EndpointPool;
   readonly #ownUrl: string;
   #urls: readonly string[];
-  #shown: EndpointTls = {};
+  #clientTls: EndpointTls = {};
   #rotation: Rotation | null = null;
   #reissued: { readonly before: string; readonly certificate: Buffer } | null = null;
 
@@ -48,7 +48,7 @@ export class RotationEtcd {
     this.#parts = parts;
     this.#ownUrl = url;
     this.#urls = [url];
-    this.#pool = createEndpointPool({ tls: () => this.#shown });
+    this.#pool = createEndpointPool({ tls: () => this.#clientTls });
   }
 
   /** Rejects with `E2D_ROTATION_REFUSED` if the node has no TLS, or as `checkClientTls` does. */
@@ -56,32 +56,32 @@ export class RotationEtcd {
     { tls, urls }: Pick<NodeConfig, 'tls' | 'urls'>,
     parts: RotationEtcdParts,
   ): Promise<RotationEtcd> {
-    if (tls === null) throw withoutTls();
+    if (tls === null) throw noTlsError();
     await checkClientTls(tls, systemClock.wallTime());
     return new RotationEtcd(tls, urls.clientAdvertise, parts);
   }
 
   /** Tries each member in turn, this node's first, until one answers or the signal aborts. */
-  async state(): Promise<Asked> {
+  async state(): Promise<RotationRead> {
     const { signal, onTrouble } = this.#parts;
     const bounds = { signal, timeoutMs: 3_000 };
     for (;;) {
-      await this.#show();
-      const faults: EtcdFault[] = [];
+      await this.#reloadTls();
+      const errors: EtcdFault[] = [];
       for (const url of this.#urls) {
         signal.throwIfAborted();
         const endpoint = this.#pool.at(url);
         try {
           const state = await readRotationState(endpoint, bounds);
           this.#rotation = state.rotation;
-          this.#remember(state);
+          this.#updateUrls(state);
           return { state, endpoint, bounds };
         } catch (problem) {
-          if (!(problem instanceof EtcdFault) || !isPassing(problem)) throw problem;
-          faults.push(problem);
+          if (!(problem instanceof EtcdFault) || !isTransient(problem)) throw problem;
+          errors.push(problem);
         }
       }
-      onTrouble(`No member is reachable (${faults.at(0)?.message ?? ''}). Retrying.`);
+      onTrouble(`No member is reachable (${errors.at(0)?.message ?? ''}). Retrying.`);
       await pause(1_000, undefined, { signal });
     }
   }
@@ -90,25 +90,25 @@ export class RotationEtcd {
     this.#pool.close();
   }
 
-  #remember({ members }: RotationState): void {
+  #updateUrls({ members }: RotationState): void {
     const others = members.flatMap(({ clientUrls }) => clientUrls);
     this.#urls = [...new Set([this.#ownUrl, ...others])];
     this.#pool.keepOnly(this.#urls);
   }
 
   /** Reloads the certificates. Connections are reopened only if they have changed. */
-  async #show(): Promise<void> {
+  async #reloadTls(): Promise<void> {
     const { tls } = await endpointTls(this.#tls);
     if (tls?.ca === undefined || tls.certificate === undefined || tls.key === undefined) return;
     const { authority } = this.#parts;
     const added = [authority?.certificate, this.#rotation?.new.certificate];
     const known = added.filter((one) => one !== undefined);
-    const shown = {
+    const clientTls = {
       ca: Buffer.from([String(tls.ca), ...new Set(known)].join('\n')),
       certificate: this.#ownCertificate(tls.certificate),
       key: tls.key,
     };
-    if (!isSame(shown, this.#shown)) this.#shown = shown;
+    if (!isSame(clientTls, this.#clientTls)) this.#clientTls = clientTls;
   }
 
   /**
@@ -119,8 +119,9 @@ export class RotationEtcd {
     const { authority } = this.#parts;
     const rotation = this.#rotation;
     const before = String(certificate);
-    const isTime = rotation?.phase === 'reissue' || rotation?.phase === 'drop-old';
-    if (authority === null || !isTime || issuerOf(before, rotation) !== 'old') return certificate;
+    const shouldReissue = rotation?.phase === 'reissue' || rotation?.phase === 'drop-old';
+    if (authority === null || !shouldReissue || issuerOf(before, rotation) !== 'old')
+      return certificate;
     if (this.#reissued?.before !== before) {
       const trusted = rotation.old.certificate;
       const issued = authority.reissue(before, { trusted, now: systemClock.wallTime() });
@@ -130,18 +131,18 @@ export class RotationEtcd {
   }
 }
 
-function isSame(shown: EndpointTls, before: EndpointTls): boolean {
+function isSame(clientTls: EndpointTls, before: EndpointTls): boolean {
   return (['ca', 'certificate', 'key'] as const).every(
-    (part) => before[part] !== undefined && shown[part]?.equals(before[part]) === true,
+    (part) => before[part] !== undefined && clientTls[part]?.equals(before[part]) === true,
   );
 }
 
 /** Checks whether an error is transient, as during a restart, an election or a file replacement. */
-function isPassing({ code }: EtcdFault): boolean {
+function isTransient({ code }: EtcdFault): boolean {
   return ['unavailable', 'deadline', 'no-leader', 'learner-refuses', 'unknown'].includes(code);
 }
 
-function withoutTls(): E2dError {
+function noTlsError(): E2dError {
   return new E2dError('This node does not use TLS, so there is no CA to rotate.', {
     code: 'E2D_ROTATION_REFUSED',
     remedy: 'Pass the same TLS options or --config as for "e2d run".',

@@ -9,17 +9,17 @@ import {
   type PairFiles,
   writeFiles,
 } from '../../pki/certificate-files.ts';
-import { pkiFailure } from '../../pki/failure.ts';
+import { pkiError } from '../../pki/failure.ts';
 import { keyAlgorithms } from '../../pki/keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 
 /** The file size limit in bytes, far above that of any certificate chain. */
-const longestFile = 1024 * 1024;
-const soonMs = 365 * 86_400_000;
+const maxFileBytes = 1024 * 1024;
+const expiryWarningMs = 365 * 86_400_000;
 
-export interface AuthorityFiles {
+export interface CaFiles {
   readonly caCertFile: string;
   readonly caKeyFile: string;
 }
@@ -28,7 +28,7 @@ export interface AuthorityFiles {
  * Returns the CA files for commands that create or use a CA. They default to `ca.crt` and `ca.key`
  * in the current directory.
  */
-export function authorityFiles(invocation: Invocation): AuthorityFiles {
+export function caFiles(invocation: Invocation): CaFiles {
   return {
     caCertFile: resolve(textFlag('ca-cert', invocation) ?? 'ca.crt'),
     caKeyFile: resolve(textFlag('ca-key', invocation) ?? 'ca.key'),
@@ -36,7 +36,7 @@ export function authorityFiles(invocation: Invocation): AuthorityFiles {
 }
 
 /** Rejects with `E2D_PKI_FILE` or `E2D_PKI_AUTHORITY`. */
-export async function authorityOf({ caCertFile, caKeyFile }: AuthorityFiles): Promise<Authority> {
+export async function loadCa({ caCertFile, caKeyFile }: CaFiles): Promise<Authority> {
   const [certificate, key] = [await readText(caCertFile), await readText(caKeyFile)];
   return openAuthority({ certificate, key });
 }
@@ -46,15 +46,15 @@ export async function readText(path: string): Promise<string> {
   try {
     const file = await open(path, 'r');
     try {
-      const { bytesRead, buffer } = await file.read(Buffer.alloc(longestFile + 1));
-      if (bytesRead <= longestFile) return buffer.toString('utf8', 0, bytesRead);
+      const { bytesRead, buffer } = await file.read(Buffer.alloc(maxFileBytes + 1));
+      if (bytesRead <= maxFileBytes) return buffer.toString('utf8', 0, bytesRead);
     } finally {
       await file.close();
     }
   } catch (cause) {
-    throw pkiFailure('E2D_PKI_FILE', `Cannot read ${path}: ${textOf(cause)}.`, cause);
+    throw pkiError('E2D_PKI_FILE', `Cannot read ${path}: ${textOf(cause)}.`, cause);
   }
-  throw pkiFailure('E2D_PKI_FILE', `${path} is too large to be a certificate or key file.`);
+  throw pkiError('E2D_PKI_FILE', `${path} is too large to be a certificate or key file.`);
 }
 
 export function textFlag(name: string, invocation: Invocation): string | undefined {
@@ -62,22 +62,23 @@ export function textFlag(name: string, invocation: Invocation): string | undefin
   return typeof value === 'string' ? value : undefined;
 }
 
-export interface Order extends Pick<IssueOptions, 'profile' | 'commonName' | 'organizations'> {
+export interface CertificateRequest
+  extends Pick<IssueOptions, 'profile' | 'commonName' | 'organizations'> {
   readonly hosts: readonly string[];
   readonly files: PairFiles;
 }
 
 /** Issues all requested certificates before writing any, so that a failure writes nothing. */
 export async function issueAndWrite(
-  orders: readonly Order[],
+  requests: readonly CertificateRequest[],
   invocation: Invocation,
 ): Promise<void> {
-  const paths = orders.flatMap(({ files }) => [files.certFile, files.keyFile]);
+  const paths = requests.flatMap(({ files }) => [files.certFile, files.keyFile]);
   await checkOutputPaths(paths, {
     force: isOn('force', invocation),
     forced: commandLineWith('--force', invocation),
   });
-  const authority = await authorityOf(authorityFiles(invocation));
+  const ca = await loadCa(caFiles(invocation));
   const algorithm = keyAlgorithms.find((one) => one === textFlag('algorithm', invocation));
   const common = {
     lifetimeMs: Number(ownFlag('lifetime', invocation)),
@@ -85,9 +86,9 @@ export async function issueAndWrite(
     ...(algorithm !== undefined && { algorithm }),
   };
   const issued = await Promise.all(
-    orders.map(async ({ files, ...order }) => ({
+    requests.map(async ({ files, ...order }) => ({
       ...files,
-      ...(await authority.issue({ ...order, ...common })),
+      ...(await ca.issue({ ...order, ...common })),
     })),
   );
   await writeFiles(issued.flatMap((one) => filesOf(one, one)));
@@ -99,7 +100,7 @@ export function hostsFlag(invocation: Invocation): readonly string[] {
   return Array.isArray(hosts) ? hosts.map(String) : [];
 }
 
-export interface Written extends PairFiles {
+export interface WrittenCertificate extends PairFiles {
   readonly notAfter: Date;
   readonly isCutShort: boolean;
 }
@@ -109,11 +110,11 @@ export interface Written extends PairFiles {
  * default lifetime, it warns only if the CA expires within a year, because by default a new CA and
  * its certificates expire together.
  */
-export function reportWrittenCertificates(all: readonly Written[], told: Invocation) {
+export function reportWrittenCertificates(all: readonly WrittenCertificate[], told: Invocation) {
   const { terminal, flags } = told;
-  const isAskedFor = flags.given.some(({ option }) => option === 'lifetime');
+  const isLifetimeGiven = flags.given.some(({ option }) => option === 'lifetime');
   const end = all.find(({ isCutShort }) => isCutShort)?.notAfter;
-  if (end !== undefined && (isAskedFor || end.getTime() - Date.now() < soonMs)) {
+  if (end !== undefined && (isLifetimeGiven || end.getTime() - Date.now() < expiryWarningMs)) {
     terminal.err(
       'Warning: the certificate lifetime was shortened, because the CA expires at ' +
         `${end.toISOString()}.\n`,

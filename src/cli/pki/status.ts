@@ -2,13 +2,13 @@ import { resolve } from 'node:path';
 import { textOf } from '../../errors/e2d-error.ts';
 import { isFile } from '../../files/is-file.ts';
 import type { PemFile } from '../../pki/examine.ts';
-import { pkiFailure } from '../../pki/failure.ts';
+import { pkiError } from '../../pki/failure.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { type SelectedCertificates, selectCertificates } from './asked-certificates.ts';
 import { certificatesAsJson, renderCertificates } from './render-status.ts';
 import { readText } from './session.ts';
-import { type CheckedCertificateFile, certificateFilesIn, survey } from './survey.ts';
+import { type CheckedCertificateFile, certificateFilesIn, checkCertificateFile } from './survey.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal, args } = invocation;
@@ -17,7 +17,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const all =
     asked.ofNode.length > 0
       ? await ofNode(asked, now)
-      : await ofFiles(args, { asked, now, terminal });
+      : await checkFiles(args, { asked, now, terminal });
   terminal.out(
     isOn('json', invocation)
       ? `${JSON.stringify(certificatesAsJson(all), null, 2)}\n`
@@ -32,45 +32,50 @@ async function ofNode(
   now: Date,
 ): Promise<readonly CheckedCertificateFile[]> {
   const signers = [...new Set(pairs.map(({ caCertFile }) => caCertFile))];
-  const known = await Promise.all(signers.map(authoritiesAt));
+  const known = await Promise.all(signers.map(readCaFile));
   const leaves = pairs.map(({ certFile, caCertFile, ...more }) => {
     const authorities = known.find(({ path }) => path === caCertFile);
-    return survey(certFile, { ...more, authorities, now });
+    return checkCertificateFile(certFile, { ...more, authorities, now });
   });
-  const trusted = known.map((authorities) => survey(authorities.path, { authorities, now }));
+  const trusted = known.map((authorities) =>
+    checkCertificateFile(authorities.path, { authorities, now }),
+  );
   return Promise.all([...trusted, ...leaves]);
 }
 
-interface Looking extends Pick<Invocation, 'terminal'> {
+interface CheckOptions extends Pick<Invocation, 'terminal'> {
   readonly asked: SelectedCertificates;
   readonly now: Date;
 }
 
-async function ofFiles(
+async function checkFiles(
   named: readonly string[],
-  { asked: { caCertFile, dir, isAuthorityNamed }, now, terminal }: Looking,
+  { asked: { caCertFile, dir, isAuthorityNamed }, now, terminal }: CheckOptions,
 ): Promise<readonly CheckedCertificateFile[]> {
   const isTrusted = isAuthorityNamed || (await isFile(caCertFile));
-  const authorities = isTrusted ? await authoritiesAt(caCertFile) : undefined;
+  const authorities = isTrusted ? await readCaFile(caCertFile) : undefined;
   if (authorities === undefined) {
     terminal.err(
       `Warning: ${caCertFile} does not exist, so issuers are not verified. Pass the CA ` +
         'certificate with --ca-cert.\n',
     );
   }
-  const files = named.length > 0 ? named.map((path) => resolve(path)) : await allIn(dir);
+  const files =
+    named.length > 0 ? named.map((path) => resolve(path)) : await requireCertificateFiles(dir);
   const listed = isAuthorityNamed ? [caCertFile, ...files] : files;
-  return Promise.all([...new Set(listed)].map((file) => survey(file, { authorities, now })));
+  return Promise.all(
+    [...new Set(listed)].map((file) => checkCertificateFile(file, { authorities, now })),
+  );
 }
 
-async function authoritiesAt(path: string): Promise<PemFile> {
+async function readCaFile(path: string): Promise<PemFile> {
   return { path, pem: await readText(path) };
 }
 
-async function allIn(dir: string): Promise<readonly string[]> {
+async function requireCertificateFiles(dir: string): Promise<readonly string[]> {
   const files = await certificateFilesIn(dir).catch((cause: unknown) => {
-    throw pkiFailure('E2D_PKI_FILE', `Cannot read ${dir}: ${textOf(cause)}.`, cause);
+    throw pkiError('E2D_PKI_FILE', `Cannot read ${dir}: ${textOf(cause)}.`, cause);
   });
   if (files.length > 0) return files;
-  throw pkiFailure('E2D_PKI_FILE', `There is no certificate in ${dir}.`);
+  throw pkiError('E2D_PKI_FILE', `There is no certificate in ${dir}.`);
 }

@@ -2,7 +2,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { textOf } from '../../errors/e2d-error.ts';
 import { openAuthority } from '../../pki/authority.ts';
-import { examine, examineAuthorities, type PemFile, type Purpose } from '../../pki/examine.ts';
+import { checkCaBundle, checkCertificate, type PemFile, type Purpose } from '../../pki/examine.ts';
 import { toPem } from '../../pki/pem.ts';
 import { type Profile, profiles } from '../../pki/profiles.ts';
 import { type Certificate, readCertificates } from '../../pki/read-certificates.ts';
@@ -15,7 +15,7 @@ export interface CheckedCertificateFile {
   readonly problems: readonly string[];
 }
 
-export interface SurveyOptions {
+export interface CertificateCheckOptions {
   /** The trusted CAs. Without them, the issuer is not checked. */
   readonly authorities: PemFile | undefined;
   readonly now: Date;
@@ -40,9 +40,9 @@ export async function certificateFilesIn(dir: string): Promise<readonly string[]
 }
 
 /** Reads and checks one certificate file, together with its key if that is next to it. */
-export async function survey(
+export async function checkCertificateFile(
   given: string,
-  options: SurveyOptions,
+  options: CertificateCheckOptions,
 ): Promise<CheckedCertificateFile> {
   const file = resolve(given);
   try {
@@ -50,46 +50,46 @@ export async function survey(
     const certificates = readCertificates(pem);
     const keyFile = options.keyFile ?? (await findKeyFileFor(file));
     const key = keyFile === undefined ? undefined : { path: keyFile, pem: await readText(keyFile) };
-    const isAuthority = certificates.length > 0 && certificates.every(({ usages }) => usages.ca);
-    const judge = isAuthority ? authorityProblems : leafProblems;
-    const problems = judge({ path: file, pem }, { certificates, key, ...options });
-    const open = keyFile === undefined ? [] : await accessProblems(keyFile);
-    return { file, certificates, problems: [...problems, ...open] };
+    const isCa = certificates.length > 0 && certificates.every(({ usages }) => usages.ca);
+    const findProblems = isCa ? caProblems : leafProblems;
+    const problems = findProblems({ path: file, pem }, { certificates, key, ...options });
+    const permissionProblems = keyFile === undefined ? [] : await accessProblems(keyFile);
+    return { file, certificates, problems: [...problems, ...permissionProblems] };
   } catch (error) {
     return { file, certificates: [], problems: [`${file}: ${textOf(error)}`] };
   }
 }
 
-interface Judging extends SurveyOptions {
+interface CheckContext extends CertificateCheckOptions {
   readonly certificates: readonly Certificate[];
   readonly key: PemFile | undefined;
 }
 
-function leafProblems(certificate: PemFile, { key, authorities, now, ...options }: Judging) {
+function leafProblems(certificate: PemFile, { key, authorities, now, ...options }: CheckContext) {
   const name = basename(certificate.path);
   const profile = options.profile ?? profiles.find((one) => name === `${one}.crt`);
   const purposes = profile === undefined ? [] : purposesOf[profile];
-  const flaws = examine({ certificate, key, authorities, purposes, hosts: [], now });
-  return flaws.map(({ sentence, remedy }) => `${sentence} ${remedy}`);
+  const findings = checkCertificate({ certificate, key, authorities, purposes, hosts: [], now });
+  return findings.map(({ sentence, remedy }) => `${sentence} ${remedy}`);
 }
 
 /**
  * Returns the problems of a CA bundle. Each CA is checked separately, because the old one may
  * expire during a rotation.
  */
-function authorityProblems(file: PemFile, { certificates, key, now }: Judging): string[] {
-  const bundle = examineAuthorities(file);
+function caProblems(file: PemFile, { certificates, key, now }: CheckContext): string[] {
+  const bundle = checkCaBundle(file);
   const single = certificates.flatMap(({ x509 }) => {
     const certificate = { path: file.path, pem: toPem('CERTIFICATE', x509.raw) };
-    return examine({ certificate, purposes: [], hosts: [], now });
+    return checkCertificate({ certificate, purposes: [], hosts: [], now });
   });
-  const told = [...bundle, ...single].map(({ sentence, remedy }) => `${sentence} ${remedy}`);
-  if (key === undefined) return told;
+  const messages = [...bundle, ...single].map(({ sentence, remedy }) => `${sentence} ${remedy}`);
+  if (key === undefined) return messages;
   try {
     openAuthority({ certificate: String(file.pem), key: String(key.pem) });
-    return told;
+    return messages;
   } catch (error) {
-    return [...told, `${key.path}: ${textOf(error)}`];
+    return [...messages, `${key.path}: ${textOf(error)}`];
   }
 }
 

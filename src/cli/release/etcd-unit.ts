@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { joinWithAnd } from '../../../machines/in-series.ts';
-import { withoutValuesOf } from '../../config/redact.ts';
-import { shellWord } from '../../errors/shown.ts';
+import { flagValueRedactor } from '../../config/redact.ts';
+import { shellQuote } from '../../errors/shown.ts';
 
 /** How an etcd is running, so that a systemd unit can start it the same way. */
-export interface RunningAs {
+export interface EtcdLaunch {
   readonly name: string;
   readonly dataDir: string;
   /** The path of its binary. `args` are its arguments. */
@@ -20,7 +20,7 @@ export interface RunningAs {
  * Returns a systemd unit for an etcd. If another etcd is using the data, the unit waits for it to
  * exit and then takes over, so no restart is needed.
  */
-export function etcdUnit(etcd: RunningAs): string {
+export function etcdUnit(etcd: EtcdLaunch): string {
   const { name, dataDir, program, args, variables, uid, gid } = etcd;
   const database = quoted(join(dataDir, 'member', 'snap', 'db'));
   return `# Written by "e2d release": runs the etcd that e2d ran on this machine, with the same flags.
@@ -60,21 +60,21 @@ WantedBy=multi-user.target
  * only, and the values of extra flags become `***`.
  */
 export function commandOf(
-  { program, args, variables, uid }: RunningAs,
+  { program, args, variables, uid }: EtcdLaunch,
   extraArgs: readonly string[],
 ): string {
-  const hidden = args.map(withoutValuesOf(extraArgs));
+  const redactedArgs = args.map(flagValueRedactor(extraArgs));
   const names = variables.map((one) => one.replace(/=.*$/s, ''));
-  const also = [
+  const notes = [
     ...(names.length === 0
       ? []
       : [`, with the current values of ${joinWithAnd(names)} in its environment`]),
-    ...(hidden.join() === args.join()
+    ...(redactedArgs.join() === args.join()
       ? []
       : [', replacing *** with the values from etcd-extra-args']),
   ];
-  const line = [program, ...hidden].map(shellWord).join(' ');
-  return `this command, as user ${uid}${also.join('')}:\n     ${line}`;
+  const line = [program, ...redactedArgs].map(shellQuote).join(' ');
+  return `this command, as user ${uid}${notes.join('')}:\n     ${line}`;
 }
 
 /** Quotes a word so that systemd reads it literally. */

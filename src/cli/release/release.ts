@@ -16,13 +16,13 @@ import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { hasSystemd } from '../systemd/systemctl.ts';
-import { commandOf, etcdUnit, type RunningAs } from './etcd-unit.ts';
-import { killAndDisableE2d, runningAs, startUnit, unitPath } from './steps.ts';
+import { commandOf, type EtcdLaunch, etcdUnit } from './etcd-unit.ts';
+import { killAndDisableE2d, readEtcdLaunch, startUnit, unitPath } from './steps.ts';
 import { refused, refuseReturn, returnToKubelet } from './to-kubelet.ts';
 
 /** How this node's etcd will run after e2d releases it. */
 interface Release {
-  readonly etcd: RunningAs;
+  readonly etcd: EtcdLaunch;
   readonly config: NodeConfig;
   readonly report: StatusReport | null;
   /** The service that runs e2d, if any. */
@@ -48,12 +48,14 @@ export async function run(invocation: Invocation): Promise<number> {
     const removesKeys = isOn('remove-keys', invocation);
     if (removesKeys) await refuseWhileOtherNodesRun(release, invocation, session.signal);
     const steps = [...stepsOf(release), ...(removesKeys ? [`Delete ${removal}`] : [])];
-    const told = steps.map((step, at) => `  ${at + 1}. ${step}\n`).join('');
-    terminal.out(sanitizeLines(`Steps to release etcd ${release.etcd.name} from e2d:\n${told}`));
+    const stepLines = steps.map((step, at) => `  ${at + 1}. ${step}\n`).join('');
+    terminal.out(
+      sanitizeLines(`Steps to release etcd ${release.etcd.name} from e2d:\n${stepLines}`),
+    );
     if (isOn('dry-run', invocation)) return 0;
     const sentence = 'This member will no longer be repaired automatically.';
     await confirmUnlessYes({ sentence, word: release.etcd.name }, invocation, session.signal);
-    if (returning === null) await carryOut(release, session.signal);
+    if (returning === null) await executeRelease(release, session.signal);
     else {
       await withOwnCluster(invocation, session, (cluster) =>
         returnToKubelet(returning, cluster, session.signal),
@@ -77,7 +79,7 @@ const undoHint = 'To undo this, run "e2d adopt".';
 async function planRelease(invocation: Invocation, session: Session): Promise<Release> {
   const config = await nodeConfigOf(invocation, session);
   const record = await readPidFile(config.stateDir);
-  const etcd = record === null || record === 'damaged' ? null : await runningAs(record);
+  const etcd = record === null || record === 'damaged' ? null : await readEtcdLaunch(record);
   if (etcd === null) {
     throw refused(
       `No etcd managed by e2d is running on ${config.dataDir}.`,
@@ -98,7 +100,7 @@ async function planRelease(invocation: Invocation, session: Session): Promise<Re
 }
 
 /** Gossip takes some seconds to notice that a released e2d is gone. */
-const missedWithinMs = 20_000;
+const gossipDetectionMs = 20_000;
 
 /** Throws `E2D_ADOPT_REFUSED` while e2d runs on other nodes, because they need its keys in etcd. */
 async function refuseWhileOtherNodesRun(
@@ -106,8 +108,8 @@ async function refuseWhileOtherNodesRun(
   invocation: Invocation,
   signal: AbortSignal,
 ): Promise<void> {
-  const isPatient = !isOn('dry-run', invocation);
-  const untilMs = systemClock.nowMs() + (isPatient ? missedWithinMs : 0);
+  const shouldWait = !isOn('dry-run', invocation);
+  const untilMs = systemClock.nowMs() + (shouldWait ? gossipDetectionMs : 0);
   for (let now = report; ; now = await askLocalStatus(config.stateDir)) {
     const others = (now?.peers ?? []).filter(({ liveness }) => liveness === 'alive');
     if (others.length === 0) return;
@@ -131,9 +133,9 @@ function stepsOf({ etcd, config, service, unit, manifest, report }: Release): re
       `Move ${disabledManifestPath(manifest)} back to ${manifest}. The kubelet then starts etcd`,
     ];
   }
-  const ended = service === null ? running : `${running}. Disable ${service}`;
+  const stopStep = service === null ? running : `${running}. Disable ${service}`;
   return [
-    `${ended}. etcd keeps running without a restart`,
+    `${stopStep}. etcd keeps running without a restart`,
     unit === null
       ? 'Nothing will restart etcd if it exits. Set up a supervisor that runs ' +
         `${commandOf(etcd, config.etcd.extraArgs)}`
@@ -141,7 +143,7 @@ function stepsOf({ etcd, config, service, unit, manifest, report }: Release): re
   ];
 }
 
-async function carryOut(release: Release, signal: AbortSignal): Promise<void> {
+async function executeRelease(release: Release, signal: AbortSignal): Promise<void> {
   const { etcd, service, unit, report } = release;
   await killAndDisableE2d({ unit: service, pid: report?.node.pid ?? null }, signal);
   if (unit !== null) await startUnit(unit, etcdUnit(etcd), signal);

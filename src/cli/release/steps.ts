@@ -5,10 +5,10 @@ import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import type { EtcdPidFile } from '../../etcd/process/pid-file.ts';
 import { identifyProcess, isSameProcessAlive, readCommandLine } from '../../etcd/process/proc.ts';
 import { systemctl } from '../systemd/systemctl.ts';
-import type { RunningAs } from './etcd-unit.ts';
+import type { EtcdLaunch } from './etcd-unit.ts';
 
 /** Returns how an etcd is running, or null if it has exited. */
-export async function runningAs(record: EtcdPidFile): Promise<RunningAs | null> {
+export async function readEtcdLaunch(record: EtcdPidFile): Promise<EtcdLaunch | null> {
   const { pid, exe: program, name, dataDir } = record;
   const [, ...args] = (await readCommandLine(pid)) ?? [];
   const environment = await readFile(`/proc/${pid}/environ`, 'utf8').catch(() => '');
@@ -27,12 +27,12 @@ export async function killAndDisableE2d(
   signal: AbortSignal,
 ): Promise<void> {
   if (unit !== null) {
-    const folder = `/run/systemd/system/${unit}.d`;
-    await mkdir(folder, { recursive: true });
-    await writeFileAtomically(`${folder}/released.conf`, '[Service]\nKillSignal=SIGKILL\n');
+    const directory = `/run/systemd/system/${unit}.d`;
+    await mkdir(directory, { recursive: true });
+    await writeFileAtomically(`${directory}/released.conf`, '[Service]\nKillSignal=SIGKILL\n');
     await systemctl(['daemon-reload'], signal);
     await systemctl(['disable', '--now', unit], signal);
-    await rm(`${folder}/released.conf`);
+    await rm(`${directory}/released.conf`);
     await systemctl(['daemon-reload'], signal);
   }
   const identity = pid === null ? null : await identifyProcess(pid);

@@ -6,11 +6,11 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { type EtcdCluster, probeCluster } from '../../etcd/membership/hand-over.ts';
 import {
   disabledManifestPath,
-  never,
+  neverAborts,
   refuseWithoutMargin,
-  servesWithinMs,
+  serveTimeoutMs,
   takeTurn,
-  unfinished,
+  unfinishedError,
   uninterrupted,
 } from '../adopt/take-over.ts';
 import { systemctl } from '../systemd/systemctl.ts';
@@ -33,17 +33,17 @@ export async function refuseReturn(
   cluster: EtcdCluster,
   signal: AbortSignal,
 ): Promise<void> {
-  const kept = disabledManifestPath(manifest);
+  const disabledPath = disabledManifestPath(manifest);
   if (service === null) {
     throw refused(
       'e2d does not run as a service on this node, so it would keep running alongside the kubelet.',
-      `Stop e2d yourself, then restore the manifest: mv ${kept} ${manifest}`,
+      `Stop e2d yourself, then restore the manifest: mv ${disabledPath} ${manifest}`,
     );
   }
-  const text = await readFile(kept, 'utf8').catch((error: NodeJS.ErrnoException) => {
+  const text = await readFile(disabledPath, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error;
     throw refused(
-      `Cannot restore ${manifest}: ${kept}, where "e2d adopt" would have moved it, does not exist.`,
+      `Cannot restore ${manifest}: ${disabledPath}, where "e2d adopt" would have moved it, does not exist.`,
       'Pass the original path of the manifest with --manifest.',
     );
   });
@@ -52,11 +52,11 @@ export async function refuseReturn(
   const members = Object.values(seen.statuses).flatMap((status) => status?.version ?? []);
   // etcd-manager's manifest lists several versions, and it picks the matching one.
   const named = [...text.matchAll(/\betcd:v?(\d+\.\d+\.\d+)/g)].map(([, one = '']) => one);
-  const misfits = named.map((one) => versionConflictOfMember(one, version, members));
-  const [misfit = null] = misfits;
-  if (misfit !== null && !misfits.includes(null)) {
+  const conflicts = named.map((one) => versionConflictOfMember(one, version, members));
+  const [conflict = null] = conflicts;
+  if (conflict !== null && !conflicts.includes(null)) {
     throw refused(
-      `${kept} would start an incompatible etcd version: ${misfit.sentence} (S23).`,
+      `${disabledPath} would start an incompatible etcd version: ${conflict.sentence} (S23).`,
       `First edit it to use the running version, ${version}.`,
     );
   }
@@ -71,15 +71,15 @@ export async function returnToKubelet(
 ): Promise<void> {
   const { own } = cluster;
   const look = () => probeCluster(cluster, signal);
-  const turn = await takeTurn({ own, name, look }, signal);
+  const lock = await takeTurn({ own, name, look }, signal);
   await uninterrupted(signal, async (waiting) => {
-    if (service !== null) await systemctl(['disable', '--now', service], never);
+    if (service !== null) await systemctl(['disable', '--now', service], neverAborts);
     await rename(disabledManifestPath(manifest), manifest);
-    const untilMs = systemClock.nowMs() + servesWithinMs;
+    const untilMs = systemClock.nowMs() + serveTimeoutMs;
     const serves = () => own.status({ signal: waiting, timeoutMs: 1_000 }).catch(() => null);
     while ((await serves()) === null) {
       if (waiting.aborted || systemClock.nowMs() > untilMs) {
-        throw unfinished(
+        throw unfinishedError(
           `${manifest} was restored, but etcd is not serving yet.`,
           'Wait until it serves before you release other members. Run "journalctl -u kubelet" ' +
             'for details.',
@@ -87,7 +87,7 @@ export async function returnToKubelet(
       }
       await pause(500, systemClock, waiting).catch(() => undefined);
     }
-    await turn.giveBack(own);
+    await lock.giveBack(own);
   });
 }
 

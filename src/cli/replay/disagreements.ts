@@ -2,15 +2,15 @@ import { shadowChangeMessage } from '../../../machines/wishes.ts';
 import { formatDuration } from '../../config/durations.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Disagreement } from '../../journal/replay/disagreements.ts';
-import type { Instant } from '../../journal/replay/timeline.ts';
+import type { TimelineEntry } from '../../journal/replay/timeline.ts';
 
 /** Checks whether an entry was recorded in observe mode. */
-export function isFromObserveMode({ header }: Instant): boolean {
+export function isFromObserveMode({ header }: TimelineEntry): boolean {
   return header.config['observes'] === true;
 }
 
 /** Returns the error for a log that was not recorded in observe mode. */
-export function notObserveLogError({ run }: Instant): E2dError {
+export function notObserveLogError({ run }: TimelineEntry): E2dError {
   return new E2dError(`The log of ${run.label} was not recorded in observe mode.`, {
     code: 'E2D_LOG_FOREIGN',
     remedy: 'Pass the logs of "e2d run --observe", which are in <state-dir>/events.',
@@ -33,7 +33,7 @@ export function disagreementLines(
   const over = `In ${formatDuration(Math.round((lastMs - firstMs) / 1_000) * 1_000)}`;
   const same = alike === 0 ? '' : `, and took the same action within seconds ${timesOf(alike)}`;
   return [
-    ...days.flatMap((day) => [`${day} (UTC)`, ...on(day).map(sentenceOf), '']),
+    ...days.flatMap((day) => [`${day} (UTC)`, ...on(day).map(describeDisagreement), '']),
     `${over}, e2d and the other manager ` +
       `${all.length === 0 ? 'never disagreed' : `disagreed ${timesOf(all.length)}`}${same}.`,
   ];
@@ -49,12 +49,12 @@ export function disagreementRecord(one: Disagreement): object {
   return { time, e2d: `would have ${words}`, because, until, end: end.kind, ...why };
 }
 
-function sentenceOf(one: Disagreement): string {
-  const at = `  At ${clockOf(one.atMs)}`;
+function describeDisagreement(one: Disagreement): string {
+  const at = `  At ${timeOfDay(one.atMs)}`;
   if (one.kind === 'deed') return `${at} the other manager ${one.words}; ${one.instead}.`;
   const { words, because, end } = one;
   const isSameDay = dayOf(end.atMs) === dayOf(one.atMs);
-  const until = isSameDay ? clockOf(end.atMs) : `${clockOf(end.atMs)} on ${dayOf(end.atMs)}`;
+  const until = isSameDay ? timeOfDay(end.atMs) : `${timeOfDay(end.atMs)} on ${dayOf(end.atMs)}`;
   const would = `${at} ${shadowChangeMessage({ words }, because)}`;
   switch (end.kind) {
     case 'late': {
@@ -76,6 +76,6 @@ function dayOf(atMs: number): string {
   return new Date(atMs).toISOString().slice(0, 10);
 }
 
-function clockOf(atMs: number): string {
+function timeOfDay(atMs: number): string {
   return new Date(atMs).toISOString().slice(11, 19);
 }

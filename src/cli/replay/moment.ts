@@ -1,10 +1,10 @@
 import { parseDurationMs } from '../../config/durations.ts';
 import type { Kind } from '../../config/kinds.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { Instant, Timeline } from '../../journal/replay/timeline.ts';
+import type { Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
 
 /** A position on the timeline, as the user wrote it. */
-export type Moment =
+export type PositionSpec =
   /** An entry of the run with this label. The label may be null if there is only one run. */
   | { readonly kind: 'entry'; readonly label: string | null; readonly seq: number }
   | { readonly kind: 'wall'; readonly wallMs: number }
@@ -14,19 +14,21 @@ export type Moment =
   | { readonly kind: 'offset'; readonly offsetMs: number };
 
 /** A `Moment` resolved against the timeline of the loaded logs. */
-export type Place = { readonly label: string; readonly seq: number } | { readonly wallMs: number };
+export type TimelinePosition =
+  | { readonly label: string; readonly seq: number }
+  | { readonly wallMs: number };
 
-export const moment: Kind<Moment> = {
+export const moment: Kind<PositionSpec> = {
   allowed:
     'a sequence number such as 120 or NODE:120, a time in UTC such as 2026-01-31T10:00:00Z or ' +
     "10:00:00, or a duration from the log's start such as 90s",
   placeholder: 'SEQ|TIME',
-  parse: parseMoment,
+  parse: parsePosition,
 };
 
 const dayMs = 86_400_000;
 
-function parseMoment(text: string): Moment | undefined {
+function parsePosition(text: string): PositionSpec | undefined {
   const clock = /^(\d\d?):(\d\d)(?::(\d\d(?:\.\d+)?))?$/.exec(text);
   if (clock !== null) {
     const [hours, minutes, seconds] = clock.slice(1).map((part) => Number(part ?? 0));
@@ -50,7 +52,10 @@ function parseMoment(text: string): Moment | undefined {
 }
 
 /** @throws E2dError `E2D_NO_SUCH_ENTRY` if the entry matches no run, or more than one. */
-export function placeOf(wanted: Moment, { runs, beginsAtMs }: Timeline): Place {
+export function resolvePosition(
+  wanted: PositionSpec,
+  { runs, beginsAtMs }: Timeline,
+): TimelinePosition {
   const startMs = beginsAtMs ?? 0;
   switch (wanted.kind) {
     case 'wall':
@@ -67,7 +72,7 @@ export function placeOf(wanted: Moment, { runs, beginsAtMs }: Timeline): Place {
       const found = runs.filter((run) => label === null || run.label === label);
       const [only] = found;
       if (only !== undefined && found.length === 1) return { label: only.label, seq };
-      throw unknownRun(
+      throw unknownRunError(
         label,
         seq,
         runs.map((run) => run.label),
@@ -76,19 +81,25 @@ export function placeOf(wanted: Moment, { runs, beginsAtMs }: Timeline): Place {
   }
 }
 
-export function isBehind(place: Place, { run, entry, wallMs }: Instant): boolean {
-  return 'seq' in place
-    ? run.label === place.label && entry.seq > place.seq
-    : wallMs > place.wallMs;
+export function isAfter(
+  position: TimelinePosition,
+  { run, entry, wallMs }: TimelineEntry,
+): boolean {
+  return 'seq' in position
+    ? run.label === position.label && entry.seq > position.seq
+    : wallMs > position.wallMs;
 }
 
-export function isReached(place: Place, { run, entry, wallMs }: Instant): boolean {
-  return 'seq' in place
-    ? run.label === place.label && entry.seq >= place.seq
-    : wallMs >= place.wallMs;
+export function isReached(
+  position: TimelinePosition,
+  { run, entry, wallMs }: TimelineEntry,
+): boolean {
+  return 'seq' in position
+    ? run.label === position.label && entry.seq >= position.seq
+    : wallMs >= position.wallMs;
 }
 
-function unknownRun(label: string | null, seq: number, labels: readonly string[]): E2dError {
+function unknownRunError(label: string | null, seq: number, labels: readonly string[]): E2dError {
   const message =
     labels.length === 0
       ? `Cannot find entry ${seq}: these logs have no entries.`
@@ -106,11 +117,11 @@ function unknownRun(label: string | null, seq: number, labels: readonly string[]
 }
 
 /** Returns the error for an entry or time that is not in the logs. */
-export function noSuchEntry(place: Place, last: Instant | null): E2dError {
+export function noSuchEntryError(position: TimelinePosition, last: TimelineEntry | null): E2dError {
   const wanted =
-    'seq' in place
-      ? `no entry ${place.seq} of ${place.label}`
-      : `no entry at ${new Date(place.wallMs).toISOString()}`;
+    'seq' in position
+      ? `no entry ${position.seq} of ${position.label}`
+      : `no entry at ${new Date(position.wallMs).toISOString()}`;
   const end = last === null ? '' : `. They end with entry ${last.entry.seq} of ${last.run.label}`;
   const when = last === null ? '' : ` at ${new Date(last.wallMs).toISOString()}`;
   return new E2dError(`These logs have ${wanted}${end}${when}.`, {

@@ -5,15 +5,15 @@ export function chunked(out: (text: string) => void): {
   readonly add: (line: string) => void;
   readonly end: () => void;
 } {
-  let waiting = '';
+  let buffer = '';
   const end = () => {
-    if (waiting !== '') out(waiting);
-    waiting = '';
+    if (buffer !== '') out(buffer);
+    buffer = '';
   };
   return {
     add: (line) => {
-      waiting += `${line}\n`;
-      if (waiting.length >= chunkCharacters) end();
+      buffer += `${line}\n`;
+      if (buffer.length >= chunkCharacters) end();
     },
     end,
   };

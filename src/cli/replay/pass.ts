@@ -1,18 +1,22 @@
 import { statePath } from '../../../machines/state-path.ts';
 import type { Divergence } from '../../journal/replay/divergence.ts';
-import type { Folded } from '../../journal/replay/run-fold.ts';
+import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
 import { type AppliedChange, RunReplay } from '../../journal/replay/run-replay.ts';
-import type { Instant, NamedRun, Timeline } from '../../journal/replay/timeline.ts';
-import { isBehind, isReached, noSuchEntry, type Place } from './moment.ts';
+import type { NamedRun, Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
+import { isAfter, isReached, noSuchEntryError, type TimelinePosition } from './moment.ts';
 
 export interface PassOptions {
-  readonly from: Place | undefined;
-  readonly until: Place | undefined;
+  readonly from: TimelinePosition | undefined;
+  readonly until: TimelinePosition | undefined;
   /**
    * Called for each entry from `from` on. `folded` is the replayed entry, or null if it could not
    * be replayed. `before` is the recorded state before the entry, or null at the start of a run.
    */
-  readonly visit?: (instant: Instant, folded: Folded | null, before: string | null) => void;
+  readonly visit?: (
+    instant: TimelineEntry,
+    folded: ReplayedStep | null,
+    before: string | null,
+  ) => void;
   /** Called after each entry. Return true to stop. */
   readonly isOver?: () => boolean;
   /** Called for every entry, with the number of entries so far. */
@@ -23,8 +27,8 @@ export interface PassOptions {
 export interface RunVerdict {
   readonly run: NamedRun;
   /** The first and the last entry of the run that were read. */
-  readonly first: Instant;
-  readonly last: Instant;
+  readonly first: TimelineEntry;
+  readonly last: TimelineEntry;
   /** The number of entries that were compared and found the same. */
   readonly same: number;
   /** The number of entries between `--from` and `--until`. */
@@ -36,9 +40,9 @@ export interface RunVerdict {
 }
 
 interface OpenRun {
-  readonly first: Instant;
+  readonly first: TimelineEntry;
   readonly replay: RunReplay;
-  last: Instant;
+  last: TimelineEntry;
   total: number;
 }
 
@@ -51,11 +55,11 @@ export async function replayTimeline(
   { from, until, visit, isOver, onProgress }: PassOptions,
 ): Promise<readonly RunVerdict[]> {
   const open = new Map<NamedRun, OpenRun>();
-  let last: Instant | null = null;
+  let last: TimelineEntry | null = null;
   let entries = 0;
   let isShown = from === undefined;
   for await (const instant of instants) {
-    if (until !== undefined && isBehind(until, instant)) break;
+    if (until !== undefined && isAfter(until, instant)) break;
     last = instant;
     entries += 1;
     onProgress?.(entries);
@@ -71,8 +75,8 @@ export async function replayTimeline(
     if (isOver?.() === true) return verdictsOf(open);
     if (until !== undefined && 'seq' in until && isReached(until, instant)) break;
   }
-  if (from !== undefined && !isShown) throw noSuchEntry(from, last);
-  if (until !== undefined && !isThere(until, last)) throw noSuchEntry(until, last);
+  if (from !== undefined && !isShown) throw noSuchEntryError(from, last);
+  if (until !== undefined && !wasReached(until, last)) throw noSuchEntryError(until, last);
   return verdictsOf(open);
 }
 
@@ -93,12 +97,14 @@ function verdictsOf(open: ReadonlyMap<NamedRun, OpenRun>): readonly RunVerdict[]
  * Returns the recorded state before the first available entry, from its segment's checkpoint.
  * Returns null if there is none.
  */
-function checkpointState({ header, entry }: Instant): string | null {
+function checkpointState({ header, entry }: TimelineEntry): string | null {
   const { checkpoint } = header;
   return checkpoint === null || checkpoint.seq >= entry.seq ? null : statePath(checkpoint.value);
 }
 
-function isThere(place: Place, last: Instant | null): boolean {
+function wasReached(position: TimelinePosition, last: TimelineEntry | null): boolean {
   if (last === null) return false;
-  return !('seq' in place) || (last.run.label === place.label && last.entry.seq === place.seq);
+  return (
+    !('seq' in position) || (last.run.label === position.label && last.entry.seq === position.seq)
+  );
 }

@@ -2,7 +2,7 @@ import type { NodeContext } from '../../../machines/context.ts';
 import { statesActiveIn } from '../../../machines/state-names.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
-import type { Instant, Timeline } from '../../journal/replay/timeline.ts';
+import type { Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
 import { ownCharts } from '../../visualize/own-charts.ts';
 import { type Subject, subjectsOf } from '../../visualize/views.ts';
 import { renderPicture, subjectNamed } from '../inspect/picture.ts';
@@ -18,7 +18,7 @@ export function refuseSeveralNodes({ runs }: Timeline): void {
 }
 
 /** Returns the first child chart that entered a state, or else the supervisor. */
-export function chartThatMoved(before: string, after: string): Subject {
+export function lastChangedChart(before: string, after: string): Subject {
   const old = statesActiveIn(before);
   const entered = [...statesActiveIn(after)].filter((id) => !old.has(id));
   const [, ...inner] = ownCharts().flatMap(subjectsOf);
@@ -30,7 +30,10 @@ export function chartThatMoved(before: string, after: string): Subject {
 export async function pictureAt(
   format: 'mermaid' | 'svg',
   subject: Subject,
-  { instant, decision }: { readonly instant: Instant; readonly decision: NodeContext['decision'] },
+  {
+    instant,
+    decision,
+  }: { readonly instant: TimelineEntry; readonly decision: NodeContext['decision'] },
 ): Promise<string> {
   const { run, entry, wallMs } = instant;
   const why = decision === null ? '' : `: ${decision.reason} (rule ${decision.rule})`;

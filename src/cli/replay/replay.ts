@@ -1,6 +1,6 @@
-import { thisMachine } from '../../config/host-environment.ts';
+import { realHostEnvironment } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
-import { recordingsOf, resolvePaths } from '../../config/paths.ts';
+import { eventLogDirOf, resolvePaths } from '../../config/paths.ts';
 import { openLogs } from '../../journal/open-logs.ts';
 import { mergeRuns, type Timeline } from '../../journal/replay/timeline.ts';
 import { ownChartHash } from '../../node/chart-hash.ts';
@@ -8,12 +8,12 @@ import { openBundles } from '../bundle/open-bundles.ts';
 import { bundleWarnings, showTimeline } from '../bundle/show-timeline.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn } from '../own-flags.ts';
-import { placeOf } from './moment.ts';
+import { resolvePosition } from './moment.ts';
 import type { RunVerdict } from './pass.ts';
 import { replayProgress } from './progress.ts';
 import { type ReplayRequest, readRequest } from './request.ts';
 import { verdictLines } from './verdict.ts';
-import { type Answering, answer } from './views.ts';
+import { showView, type ViewContext } from './views.ts';
 
 /** Exits with 1 if a decision differs or a log was tampered with, and otherwise with 0. */
 export async function run(invocation: Invocation): Promise<number> {
@@ -22,7 +22,7 @@ export async function run(invocation: Invocation): Promise<number> {
     return (await import('../bundle/serve-page.ts')).serveReplayPage(invocation);
   }
   const request = readRequest(invocation);
-  const files = request.files.length > 0 ? request.files : [await ownRecording(invocation)];
+  const files = request.files.length > 0 ? request.files : [await localEventLogDir(invocation)];
   const { bundles, sources } = await openBundles(files);
   const isTimeline = bundles.length > 0 && request.view.kind === 'check' && !request.asJson;
   if (!isTimeline) for (const warning of bundleWarnings(bundles)) terminal.err(`e2d: ${warning}\n`);
@@ -31,8 +31,8 @@ export async function run(invocation: Invocation): Promise<number> {
   });
   const timeline = await mergeRuns(runs);
   const progress = replayProgress(terminal, request.view.kind !== 'states');
-  const answering: Answering = {
-    ...placesOf(request, timeline),
+  const viewContext: ViewContext = {
+    ...resolveRange(request, timeline),
     timeline,
     chartHash: ownChartHash(),
     asJson: request.asJson,
@@ -40,27 +40,27 @@ export async function run(invocation: Invocation): Promise<number> {
     progress,
   };
   const verdicts = await (isTimeline
-    ? showTimeline(bundles, answering)
-    : answer(request.view, answering));
+    ? showTimeline(bundles, viewContext)
+    : showView(request.view, viewContext));
   progress.end();
   if (request.view.kind !== 'check') report(verdicts, terminal.err);
   return verdicts.some(({ divergence }) => divergence !== null) ? 1 : 0;
 }
 
 /** Returns the local node's event log directory. Throws the errors of `loadValues`. */
-async function ownRecording({ command, flags }: Invocation): Promise<string> {
-  const environment = thisMachine();
+async function localEventLogDir({ command, flags }: Invocation): Promise<string> {
+  const environment = realHostEnvironment();
   const values = await loadValues({ help: helpOf(command), flags }, environment);
-  return recordingsOf(resolvePaths(values, environment).stateDir);
+  return eventLogDirOf(resolvePaths(values, environment).stateDir);
 }
 
-function placesOf(
+function resolveRange(
   { from, until }: ReplayRequest,
   timeline: Timeline,
-): Pick<Answering, 'from' | 'until'> {
+): Pick<ViewContext, 'from' | 'until'> {
   return {
-    from: from && placeOf(from, timeline),
-    until: until && placeOf(until, timeline),
+    from: from && resolvePosition(from, timeline),
+    until: until && resolvePosition(until, timeline),
   };
 }
 

@@ -5,14 +5,14 @@ import type { Invocation } from '../command.ts';
 import { subjectNamed } from '../inspect/picture.ts';
 import { helpOf, isOn } from '../own-flags.ts';
 import { replayFlags } from './flags.ts';
-import type { Moment } from './moment.ts';
+import type { PositionSpec } from './moment.ts';
 import { readChanges } from './what-if.ts';
 
 /** The validated arguments of `e2d replay`. */
 export interface ReplayRequest {
   readonly files: readonly string[];
-  readonly from: Moment | undefined;
-  readonly until: Moment | undefined;
+  readonly from: PositionSpec | undefined;
+  readonly until: PositionSpec | undefined;
   readonly view: View;
   readonly asJson: boolean;
 }
@@ -21,7 +21,7 @@ export type View =
   | { readonly kind: 'check' }
   | { readonly kind: 'states' }
   | { readonly kind: 'disagreements' }
-  | { readonly kind: 'why'; readonly moment: Moment }
+  | { readonly kind: 'why'; readonly moment: PositionSpec }
   | {
       readonly kind: 'picture';
       readonly format: 'mermaid' | 'svg';
@@ -38,13 +38,13 @@ export type View =
 export function readRequest(invocation: Invocation): ReplayRequest {
   const { flags, command, args } = invocation;
   const problems = [...flags.problems];
-  const views = problems.length > 0 ? [] : askedViews(invocation, problems);
+  const views = problems.length > 0 ? [] : requestedViews(invocation, problems);
   const [view = { kind: 'check' } as const, ...others] = views;
   if (others.length > 0) {
     const names = views.map(({ kind }) => viewFlags[kind]).join(', ');
     problems.push(`These cannot be used together: ${names}.`);
   }
-  const [from, until] = [momentOf('from', invocation), momentOf('until', invocation)];
+  const [from, until] = [positionFlag('from', invocation), positionFlag('until', invocation)];
   if (view.kind === 'why' && (from ?? until) !== undefined) {
     problems.push('--why cannot be used with --from or --until.');
   }
@@ -65,8 +65,8 @@ const viewFlags = {
   'what-if': '--what-if',
 } as const satisfies Record<View['kind'], string>;
 
-function askedViews(invocation: Invocation, problems: string[]): readonly View[] {
-  const why = momentOf('why', invocation);
+function requestedViews(invocation: Invocation, problems: string[]): readonly View[] {
+  const why = positionFlag('why', invocation);
   const texts = invocation.flags.given
     .filter(({ option }) => option === 'what-if')
     .map(({ text }) => text);
@@ -93,7 +93,10 @@ function askedViews(invocation: Invocation, problems: string[]): readonly View[]
   ];
 }
 
-function momentOf(name: 'from' | 'until' | 'why', invocation: Invocation): Moment | undefined {
+function positionFlag(
+  name: 'from' | 'until' | 'why',
+  invocation: Invocation,
+): PositionSpec | undefined {
   const text = lastText(name, invocation);
   return text === undefined ? undefined : replayFlags[name].kind.parse(text);
 }

@@ -3,7 +3,7 @@ import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { describeEffect } from '../../journal/replay/divergence.ts';
 import { eventName } from '../../journal/replay/event-words.ts';
 import { changeOf } from '../../journal/replay/state-paths.ts';
-import type { Instant, NamedRun } from '../../journal/replay/timeline.ts';
+import type { NamedRun, TimelineEntry } from '../../journal/replay/timeline.ts';
 
 /** The cells of the line for one transition, without padding. */
 interface Cells {
@@ -26,7 +26,7 @@ interface Layout {
 }
 
 /** Checks whether an entry gets a line: the state changed, or it has an effect with a reason. */
-export function isTransition({ entry }: Instant, before: string | null): boolean {
+export function isTransition({ entry }: TimelineEntry, before: string | null): boolean {
   return before !== entry.state || entry.effects.some((effect) => reasonOf(effect) !== null);
 }
 
@@ -34,12 +34,12 @@ export function isTransition({ entry }: Instant, before: string | null): boolean
 export function stateLines(
   runs: readonly NamedRun[],
   columns: number | null,
-): (instant: Instant, before: string | null) => string {
+): (instant: TimelineEntry, before: string | null) => string {
   const layout = layoutFor(runs, columns);
   return (instant, before) => {
     const cells = cellsOf(instant, before, layout);
     const line = layout.widths
-      .map(([column, width]) => inWidth(cells[column], width, layout.cuts))
+      .map(([column, width]) => fitToWidth(cells[column], width, layout.cuts))
       .join(' ')
       .trimEnd();
     return columns === null || line.length <= columns ? line : `${line.slice(0, columns - 1)}…`;
@@ -47,13 +47,13 @@ export function stateLines(
 }
 
 /** Marks the end of a run that was killed. A crash or a power loss looks the same in the log. */
-export function killedLine({ run, wallMs }: Instant, columns: number | null): string {
+export function killedLine({ run, wallMs }: TimelineEntry, columns: number | null): string {
   const time = new Date(wallMs).toISOString().slice(...layoutFor([run], columns).time);
   return `${time} ${run.label} was KILLED: its log ends here without a stop`;
 }
 
 /** The JSON form of one transition. */
-export function stateRecord(instant: Instant, before: string | null): object {
+export function stateRecord(instant: TimelineEntry, before: string | null): object {
   const { run, entry, wallMs, isKilledAfter } = instant;
   return {
     time: new Date(wallMs).toISOString(),
@@ -68,7 +68,7 @@ export function stateRecord(instant: Instant, before: string | null): object {
   };
 }
 
-function kindAndId({ kind, id }: Instant['entry']['effects'][number]) {
+function kindAndId({ kind, id }: TimelineEntry['entry']['effects'][number]) {
   return { kind, id };
 }
 
@@ -100,7 +100,11 @@ function layoutFor(runs: readonly NamedRun[], columns: number | null): Layout {
   return { time, widths: [...start, ...event, ['change', change], ...reason], cuts: true };
 }
 
-function cellsOf({ run, entry, wallMs }: Instant, before: string | null, layout: Layout): Cells {
+function cellsOf(
+  { run, entry, wallMs }: TimelineEntry,
+  before: string | null,
+  layout: Layout,
+): Cells {
   const { from, to } = changeOf(before, entry.state);
   const isNarrow = layout.cuts && !layout.widths.some(([column]) => column === 'reason');
   const left = from === '' || isNarrow ? '' : `${from} `;
@@ -117,6 +121,6 @@ function cellsOf({ run, entry, wallMs }: Instant, before: string | null, layout:
   };
 }
 
-function inWidth(text: string, width: number, cuts: boolean): string {
+function fitToWidth(text: string, width: number, cuts: boolean): string {
   return cuts && text.length > width ? `${text.slice(0, width - 1)}…` : text.padEnd(width);
 }

@@ -3,7 +3,7 @@ import { charts } from '../../../machines/index.ts';
 import { mapValues } from '../../../machines/runtime/chart-setup.ts';
 import { checkpointOf, snapshotOf } from '../../../machines/runtime/checkpoint.ts';
 import { nextStep, type Step } from '../../../machines/runtime/step.ts';
-import type { Folded } from '../../journal/replay/run-fold.ts';
+import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
 import { sameJson } from '../../journal/replay/same-json.ts';
 import type { ChartTransition } from '../../visualize/chart.ts';
 import { readTransitions, resolvedTransitions } from '../../visualize/read-chart.ts';
@@ -14,7 +14,7 @@ const markAction = 'replay.mark';
  * Runs a replayed entry again, and returns the transitions that the charts take, in order. Returns
  * null if the step has another result, because replay followed an older release at this entry.
  */
-export function transitionsTaken(replayed: Folded): readonly ChartTransition[] | null {
+export function transitionsTaken(replayed: ReplayedStep): readonly ChartTransition[] | null {
   const { before, entry } = replayed;
   if (before === null) return [];
   const marked = snapshotOf(checkpointOf(before), mapValues(charts, markedCopy) as typeof charts);

@@ -32,9 +32,9 @@ export function verdictLines(verdict: RunVerdict): readonly string[] {
       ...changes,
     ];
   }
-  const lasting = formatDuration(last.wallMs - first.wallMs);
+  const duration = formatDuration(last.wallMs - first.wallMs);
   return [
-    `${run.label}: no decision differs over ${lasting} (${version}). ${compared}`,
+    `${run.label}: no decision differs over ${duration} (${version}). ${compared}`,
     ...changes,
   ];
 }

@@ -4,8 +4,8 @@ import {
   type Explanation,
   explainRecorded,
 } from '../../journal/replay/explain-entry.ts';
-import type { Folded } from '../../journal/replay/run-fold.ts';
-import type { Instant, NamedRun, Timeline } from '../../journal/replay/timeline.ts';
+import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
+import type { NamedRun, Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
 import { type OutcomeDifference, WhatIf } from '../../journal/replay/what-if.ts';
 import {
   disagreementLines,
@@ -13,10 +13,10 @@ import {
   isFromObserveMode,
   notObserveLogError,
 } from './disagreements.ts';
-import { type Place, placeOf } from './moment.ts';
+import { resolvePosition, type TimelinePosition } from './moment.ts';
 import { chunked } from './output.ts';
 import { type PassOptions, type RunVerdict, replayTimeline } from './pass.ts';
-import { chartThatMoved, pictureAt, refuseSeveralNodes, writePicture } from './picture.ts';
+import { lastChangedChart, pictureAt, refuseSeveralNodes, writePicture } from './picture.ts';
 import type { ReplayProgress } from './progress.ts';
 import type { View } from './request.ts';
 import { isTransition, killedLine, stateLines, stateRecord } from './states.ts';
@@ -25,10 +25,10 @@ import { differenceRecord, renderDifference } from './what-if.ts';
 import { whyLines, whyRecord } from './why.ts';
 
 /** The data and the output that every view needs. */
-export interface Answering {
+export interface ViewContext {
   readonly timeline: Timeline;
-  readonly from: Place | undefined;
-  readonly until: Place | undefined;
+  readonly from: TimelinePosition | undefined;
+  readonly until: TimelinePosition | undefined;
   /** The definition hash of this version's charts. */
   readonly chartHash: string;
   readonly asJson: boolean;
@@ -40,7 +40,7 @@ export interface Answering {
  * Replays the logs and prints the requested view.
  * @throws E2dError if a requested item does not exist.
  */
-export async function answer(view: View, context: Answering): Promise<readonly RunVerdict[]> {
+export async function showView(view: View, context: ViewContext): Promise<readonly RunVerdict[]> {
   switch (view.kind) {
     case 'check':
       return check(context);
@@ -49,7 +49,7 @@ export async function answer(view: View, context: Answering): Promise<readonly R
     case 'disagreements':
       return disagreements(context);
     case 'why':
-      return why({ ...context, until: placeOf(view.moment, context.timeline) });
+      return why({ ...context, until: resolvePosition(view.moment, context.timeline) });
     case 'picture':
       return picture(view, context);
     case 'what-if':
@@ -57,19 +57,19 @@ export async function answer(view: View, context: Answering): Promise<readonly R
   }
 }
 
-async function passOf(
-  { timeline, from, until, progress }: Answering,
-  visiting: Pick<PassOptions, 'visit' | 'isOver'> = {},
+async function runReplay(
+  { timeline, from, until, progress }: ViewContext,
+  callbacks: Pick<PassOptions, 'visit' | 'isOver'> = {},
 ): Promise<readonly RunVerdict[]> {
-  const options = { from, until, ...visiting, onProgress: progress.count };
+  const options = { from, until, ...callbacks, onProgress: progress.count };
   const verdicts = await replayTimeline(timeline, options);
   progress.end();
   return verdicts;
 }
 
-async function check(context: Answering): Promise<readonly RunVerdict[]> {
+async function check(context: ViewContext): Promise<readonly RunVerdict[]> {
   const { asJson, chartHash, out } = context;
-  const verdicts = await passOf(context);
+  const verdicts = await runReplay(context);
   if (asJson) {
     const ok = verdicts.every(({ divergence }) => divergence === null);
     out(json({ ok, runs: verdicts.map((verdict) => verdictRecord(verdict, chartHash)) }));
@@ -80,51 +80,51 @@ async function check(context: Answering): Promise<readonly RunVerdict[]> {
   return verdicts;
 }
 
-async function states(context: Answering): Promise<readonly RunVerdict[]> {
+async function states(context: ViewContext): Promise<readonly RunVerdict[]> {
   const { asJson, timeline, out } = context;
   const columns = process.stdout.isTTY === true ? process.stdout.columns : null;
   const line = stateLines(timeline.runs, columns);
   const lines = chunked(out);
-  const visit = (instant: Instant, _: unknown, before: string | null) => {
+  const visit = (instant: TimelineEntry, _: unknown, before: string | null) => {
     if (!isTransition(instant, before) && !instant.isKilledAfter) return;
     lines.add(asJson ? JSON.stringify(stateRecord(instant, before)) : line(instant, before));
     if (instant.isKilledAfter && !asJson) lines.add(killedLine(instant, columns));
   };
-  const verdicts = await passOf(context, { visit });
+  const verdicts = await runReplay(context, { visit });
   lines.end();
   return verdicts;
 }
 
-async function disagreements(context: Answering): Promise<readonly RunVerdict[]> {
+async function disagreements(context: ViewContext): Promise<readonly RunVerdict[]> {
   const { asJson, out } = context;
   const found = new Disagreements();
   const span = { firstMs: 0, lastMs: 0 };
-  const visit = (instant: Instant, folded: Folded | null) => {
+  const visit = (instant: TimelineEntry, folded: ReplayedStep | null) => {
     if (!isFromObserveMode(instant)) throw notObserveLogError(instant);
     found.take(instant, folded?.snapshot.context.decision ?? null);
     span.firstMs ||= instant.wallMs;
     span.lastMs = instant.wallMs;
   };
-  const verdicts = await passOf(context, { visit });
+  const verdicts = await runReplay(context, { visit });
   const all = found.end();
   if (asJson) out(json(all.map(disagreementRecord)));
   else out(text(disagreementLines(all, { alike: found.alike, ...span })));
   return verdicts;
 }
 
-async function why(context: Answering): Promise<readonly RunVerdict[]> {
+async function why(context: ViewContext): Promise<readonly RunVerdict[]> {
   const { asJson, out } = context;
   const explainers = new Map<NamedRun, Explainer>();
   const stateSince = new Map<NamedRun, number>();
   const latest: { at: Visited | null } = { at: null };
-  const visit = (instant: Instant, folded: Folded | null, before: string | null) => {
+  const visit = (instant: TimelineEntry, folded: ReplayedStep | null, before: string | null) => {
     const explainer = explainers.get(instant.run) ?? new Explainer();
     explainers.set(instant.run, explainer);
     if (folded !== null) explainer.note(folded);
     if (before !== instant.entry.state) stateSince.set(instant.run, instant.entry.seq);
     latest.at = { instant, folded, before };
   };
-  const verdicts = await passOf(context, { visit });
+  const verdicts = await runReplay(context, { visit });
   if (latest.at === null) return verdicts;
   const { instant, folded, before } = latest.at;
   const explainer = explainers.get(instant.run) ?? new Explainer();
@@ -138,27 +138,27 @@ async function why(context: Answering): Promise<readonly RunVerdict[]> {
 }
 
 interface Visited {
-  readonly instant: Instant;
-  readonly folded: Folded | null;
+  readonly instant: TimelineEntry;
+  readonly folded: ReplayedStep | null;
   readonly before: string | null;
 }
 
 async function picture(
   { format, file, chart }: Extract<View, { kind: 'picture' }>,
-  context: Answering,
+  context: ViewContext,
 ): Promise<readonly RunVerdict[]> {
   const { timeline, out } = context;
   refuseSeveralNodes(timeline);
   const latest: { at: Visited | null; previousState: string } = { at: null, previousState: '' };
-  const visit = (instant: Instant, folded: Folded | null, before: string | null) => {
+  const visit = (instant: TimelineEntry, folded: ReplayedStep | null, before: string | null) => {
     if (before !== instant.entry.state) latest.previousState = before ?? '';
     latest.at = { instant, folded, before };
   };
-  const verdicts = await passOf(context, { visit });
+  const verdicts = await runReplay(context, { visit });
   if (latest.at === null) return verdicts;
   const { instant, folded } = latest.at;
   const decision = folded?.snapshot.context.decision ?? null;
-  const subject = chart ?? chartThatMoved(latest.previousState, instant.entry.state);
+  const subject = chart ?? lastChangedChart(latest.previousState, instant.entry.state);
   const drawn = await pictureAt(format, subject, { instant, decision });
   if (file === null) out(drawn);
   else await writePicture(file, drawn);
@@ -167,19 +167,19 @@ async function picture(
 
 async function whatIf(
   { change, texts }: Extract<View, { kind: 'what-if' }>,
-  context: Answering,
+  context: ViewContext,
 ): Promise<readonly RunVerdict[]> {
   const { asJson, out } = context;
   const others = new Map<NamedRun, WhatIf>();
   const first: { found: Difference | null } = { found: null };
-  const visit = (instant: Instant, folded: Folded | null) => {
+  const visit = (instant: TimelineEntry, folded: ReplayedStep | null) => {
     if (folded === null) return;
     const other = others.get(instant.run) ?? new WhatIf(change);
     others.set(instant.run, other);
     const difference = other.take(instant.header, folded);
     if (difference !== null) first.found = { instant, difference };
   };
-  const verdicts = await passOf(context, { visit, isOver: () => first.found !== null });
+  const verdicts = await runReplay(context, { visit, isOver: () => first.found !== null });
   const entries = verdicts.reduce((sum, { same }) => sum + same, 0);
   const { found } = first;
   const record = found === null ? null : differenceRecord(found.instant, found.difference);
@@ -190,7 +190,7 @@ async function whatIf(
 }
 
 interface Difference {
-  readonly instant: Instant;
+  readonly instant: TimelineEntry;
   readonly difference: OutcomeDifference;
 }
 

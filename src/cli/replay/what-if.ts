@@ -5,7 +5,7 @@ import { didYouMean } from '../../config/suggest.ts';
 import { describeEffect } from '../../journal/replay/divergence.ts';
 import { describeEvent } from '../../journal/replay/event-words.ts';
 import type { Outcome } from '../../journal/replay/outcome.ts';
-import type { Instant } from '../../journal/replay/timeline.ts';
+import type { TimelineEntry } from '../../journal/replay/timeline.ts';
 import type { OutcomeDifference } from '../../journal/replay/what-if.ts';
 
 type Change = (settings: NodeSettings) => NodeSettings;
@@ -90,7 +90,7 @@ export function readChanges(texts: readonly string[], problems: string[]): Chang
 
 /** Shows the first difference, with the recorded and the hypothetical outcome. */
 export function renderDifference(
-  { run, entry, wallMs }: Instant,
+  { run, entry, wallMs }: TimelineEntry,
   difference: OutcomeDifference,
 ): readonly string[] {
   const { recorded, instead, because, seq } = difference;
@@ -99,13 +99,13 @@ export function renderDifference(
     `${run.label} would have acted differently at entry ${seq}, ${new Date(atMs).toISOString()}.`,
     because === null ? describeEvent(difference.event) : `At that point, ${because}.`,
     '',
-    ...sides('State', [recorded.state], [instead.state]),
-    ...sides('Decision', decisionLines(recorded), decisionLines(instead)),
-    ...sides('Effects', effectLines(recorded), effectLines(instead)),
+    ...comparisonLines('State', [recorded.state], [instead.state]),
+    ...comparisonLines('Decision', decisionLines(recorded), decisionLines(instead)),
+    ...comparisonLines('Effects', effectLines(recorded), effectLines(instead)),
   ];
 }
 
-function sides(
+function comparisonLines(
   title: string,
   recorded: readonly string[],
   instead: readonly string[],
@@ -133,7 +133,7 @@ function effectLines({ effects }: Outcome): readonly string[] {
 
 /** The JSON form of `renderDifference`. */
 export function differenceRecord(
-  { run, entry, wallMs }: Instant,
+  { run, entry, wallMs }: TimelineEntry,
   difference: OutcomeDifference,
 ): object {
   const atMs = wallMs + difference.atMs - entry.atMs;

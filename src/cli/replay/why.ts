@@ -3,9 +3,9 @@ import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { describeEffect } from '../../journal/replay/divergence.ts';
 import { describeEvent } from '../../journal/replay/event-words.ts';
 import type { Explanation } from '../../journal/replay/explain-entry.ts';
-import type { Folded } from '../../journal/replay/run-fold.ts';
+import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
 import { changedStates, shortStateId } from '../../journal/replay/state-paths.ts';
-import type { Instant } from '../../journal/replay/timeline.ts';
+import type { TimelineEntry } from '../../journal/replay/timeline.ts';
 import { type ChartState, type ChartTransition, withDescendants } from '../../visualize/chart.ts';
 import { transitionText } from '../../visualize/labels.ts';
 import { ownCharts } from '../../visualize/own-charts.ts';
@@ -15,9 +15,9 @@ type States = ReadonlyMap<string, ChartState>;
 
 /** Explains the state at one entry. `replayed` is null if the entry could not be replayed. */
 export function whyLines(
-  { run, wallMs }: Instant,
+  { run, wallMs }: TimelineEntry,
   explanation: Explanation,
-  replayed: Folded | null,
+  replayed: ReplayedStep | null,
 ): readonly string[] {
   const isReplayed = replayed !== null;
   const unknown = ['unknown, because this entry could not be replayed'];
@@ -41,7 +41,7 @@ export function whyLines(
       ...(taken?.map(transitionLine) ?? [
         'transitions: unknown, because replay cannot reproduce this entry',
       ]),
-      ...meaningLines(explanation, states),
+      ...stateDescriptionLines(explanation, states),
     ]),
     ...(isReplayed ? decisionLines(explanation) : block('Decision', unknown)),
     ...block('Effects', nonEmpty(explanation.effects.map(describeEffect))),
@@ -72,14 +72,14 @@ function ruleLines(
     ...taken.flatMap((transition) => transition.rules),
     ...effects.flatMap((effect) => reasonOf(effect)?.rule ?? []),
   ];
-  const sentences: Readonly<Record<string, string>> = rules;
-  return [...new Set(ids)].map((id) => `${id}: ${sentences[id] ?? 'not a rule of this version'}`);
+  const ruleTexts: Readonly<Record<string, string>> = rules;
+  return [...new Set(ids)].map((id) => `${id}: ${ruleTexts[id] ?? 'not a rule of this version'}`);
 }
 
 /**
  * Returns the descriptions of the states that were entered, or of all active ones when none was.
  */
-function meaningLines({ before, after }: Explanation, states: States): readonly string[] {
+function stateDescriptionLines({ before, after }: Explanation, states: States): readonly string[] {
   const { entered } = changedStates(before, after);
   return (entered.length === 0 ? changedStates(null, after).entered : entered).flatMap((id) => {
     const description = states.get(id)?.description ?? null;
@@ -110,7 +110,7 @@ function block(title: string, lines: readonly string[]): readonly string[] {
 }
 
 /** The JSON form of `whyLines`. */
-export function whyRecord({ run, wallMs }: Instant, explanation: Explanation): object {
+export function whyRecord({ run, wallMs }: TimelineEntry, explanation: Explanation): object {
   const { decision, effects } = explanation;
   return {
     run: run.label,

@@ -1,7 +1,7 @@
 import { joinWithAnd } from '../../../machines/in-series.ts';
 import type { Membership, ResetDecision } from '../../../machines/lifecycle/reset.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless, shellWord } from '../../errors/shown.ts';
+import { sanitize, shellQuote } from '../../errors/shown.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import type { NodeDirs, NodeFiles } from './node-files.ts';
 
@@ -70,7 +70,7 @@ export function refusalOf(
   { name }: Membership,
   { dataDir, stateDir }: NodeDirs,
 ): E2dError {
-  const leave = `"e2d node leave ${name === null ? 'NAME' : shellWord(name)} --wait"`;
+  const leave = `"e2d node leave ${name === null ? 'NAME' : shellQuote(name)} --wait"`;
   const ways =
     `To remove only this node, run ${leave} on a running member, then reset this node. To ` +
     'discard the whole cluster, first stop e2d and etcd on every member.';
@@ -106,7 +106,7 @@ export function refusalOf(
 }
 
 export function refused(reason: string, remedy: string): E2dError {
-  return new E2dError(harmless(`Cannot reset this node: ${reason}.`), {
+  return new E2dError(sanitize(`Cannot reset this node: ${reason}.`), {
     code: 'E2D_RESET_REFUSED',
     remedy,
   });

@@ -5,15 +5,15 @@ import type { NodeRecords } from '../../../machines/lifecycle/reset.ts';
 import { formatUrl } from '../../config/address.ts';
 import type { OptionValues } from '../../config/options.ts';
 import type { Paths } from '../../config/paths.ts';
-import { marksOfNode } from '../../disk/machine-mark.ts';
-import { foldersFor, withServiceFolders } from '../../disk/mark-folders.ts';
-import { findMissingDiskByMarks } from '../../disk/missing-disk.ts';
+import { markersOfNode } from '../../disk/machine-mark.ts';
+import { markerDirectories, withServiceDirectories } from '../../disk/mark-folders.ts';
+import { findMissingDiskByMarkers } from '../../disk/missing-disk.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
 import { identityPath, readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
-import { syncFolder } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-folder.ts';
 
 /**
  * The files in the state directory, besides the identity, that influence the next start. They are
@@ -55,27 +55,27 @@ export async function findNodeFiles(
   const identity = await readIdentity(stateDir).catch(() => null);
   const { host, port } = values['peer-addr'];
   const peerUrl = identity?.peerUrl ?? formatUrl('http', host ?? '127.0.0.1', port ?? 2380);
-  const env = await withServiceFolders(process.env, values['cluster-name']);
-  const found = await marksOfNode({ dataDir, env, peerUrl });
-  const marks = found.flatMap(({ path, mark }) => (mark === null ? [] : [{ path, mark }]));
-  const markPaths = found.map(({ path }) => path).reverse();
+  const env = await withServiceDirectories(process.env, values['cluster-name']);
+  const found = await markersOfNode({ dataDir, env, peerUrl });
+  const markers = found.flatMap(({ path, mark }) => (mark === null ? [] : [{ path, mark }]));
+  const markerPaths = found.map(({ path }) => path).reverse();
   // The file that names the lineage goes last, so an interrupted command can be repeated as it is.
   const last = identity?.lineage
-    ? [...markPaths, identityPath(stateDir)]
-    : [identityPath(stateDir), ...markPaths];
+    ? [...markerPaths, identityPath(stateDir)]
+    : [identityPath(stateDir), ...markerPaths];
   const [member] = await existing([join(dataDir, 'member')]);
   const end = member === undefined ? null : await readDataEnd(member).catch(() => null);
   return {
     records: {
       identity,
       data: member === undefined ? { kind: 'none' } : await readMemberData(member),
-      marked: marks.flatMap(({ mark }) => mark.reach ?? []),
+      marked: markers.flatMap(({ mark }) => mark.reach ?? []),
     },
     data: member === undefined ? null : { path: member, revision: end?.revision ?? null },
     files: await existing([...stateFiles.map((name) => join(stateDir, name)), ...last]),
-    markerDirs: [...new Set(foldersFor(env))],
-    storeUrl: marks.find(({ mark }) => mark.store !== null)?.mark.store?.url ?? null,
-    missingDisk: (await findMissingDiskByMarks(dataDir, marks))?.problem ?? null,
+    markerDirs: [...new Set(markerDirectories(env))],
+    storeUrl: markers.find(({ mark }) => mark.store !== null)?.mark.store?.url ?? null,
+    missingDisk: (await findMissingDiskByMarkers(dataDir, markers))?.problem ?? null,
   };
 }
 
@@ -92,7 +92,7 @@ export async function removeFiles(paths: readonly string[]): Promise<void> {
   for (const path of paths) {
     try {
       await rm(path, { force: true });
-      await syncFolder(dirname(path));
+      await syncDirectory(dirname(path));
     } catch (cause) {
       throw new E2dError(`The reset is incomplete: cannot remove ${path}: ${textOf(cause)}.`, {
         code: 'E2D_RESET_FAILED',

@@ -1,8 +1,8 @@
 import { decideReset, membershipOf } from '../../../machines/lifecycle/reset.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { loadLocalAccessConfig, type Ways } from '../../config/load-config.ts';
-import { harmless } from '../../errors/shown.ts';
-import { refuseForeignDirectory } from '../../etcd/data-dir/ensure-data-dir.ts';
+import { type LocalAccessConfig, loadLocalAccessConfig } from '../../config/load-config.ts';
+import { sanitize } from '../../errors/shown.ts';
+import { assertOwnDirectory } from '../../etcd/data-dir/ensure-data-dir.ts';
 import { moveAside } from '../../etcd/data-dir/move-aside.ts';
 import { acquireStateLock, isStateLockHeld } from '../../etcd/data-dir/state-lock.ts';
 import { isEtcdOn } from '../../etcd/process/adopt.ts';
@@ -28,12 +28,12 @@ export function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     refuseChangeInObserveMode(invocation, session);
     const node = await loadLocalAccessConfig(invocation.flags, session.environment);
-    await refuseForeignDirectory('data', node.dataDir);
-    await refuseForeignDirectory('state', node.stateDir);
+    await assertOwnDirectory('data', node.dataDir);
+    await assertOwnDirectory('state', node.stateDir);
     const { terminal } = invocation;
     const isJson = isOn('json', invocation);
     const print = (lines: readonly string[]) =>
-      (isJson ? terminal.err : terminal.out)(lines.map((line) => `${harmless(line)}\n`).join(''));
+      (isJson ? terminal.err : terminal.out)(lines.map((line) => `${sanitize(line)}\n`).join(''));
 
     const plan = await planReset(node, session, { holdsLock: false });
     const isNeeded = plan.found.data !== null || plan.found.files.length > 0;
@@ -65,7 +65,7 @@ export function run(invocation: Invocation): Promise<number> {
 
 /** Runs every check and changes nothing. Throws `E2D_RESET_REFUSED`. */
 async function planReset(
-  node: Ways,
+  node: LocalAccessConfig,
   { values, signal }: Session,
   { holdsLock }: { readonly holdsLock: boolean },
 ): Promise<ResetPlan> {
@@ -91,10 +91,10 @@ function lineageOf({ membership }: ResetPlan): string {
   return membership.lineage ?? 'unknown';
 }
 
-function refuseOtherLineage(named: unknown, plan: ResetPlan): void {
-  if (named === undefined || named === lineageOf(plan)) return;
+function refuseOtherLineage(givenLineage: unknown, plan: ResetPlan): void {
+  if (givenLineage === undefined || givenLineage === lineageOf(plan)) return;
   throw refused(
-    `its lineage is ${lineageOf(plan)}, not ${named}`,
+    `its lineage is ${lineageOf(plan)}, not ${givenLineage}`,
     'Check that this is the right node. "e2d reset --dry-run" shows what would be removed.',
   );
 }
@@ -115,7 +115,11 @@ async function confirmReset(plan: ResetPlan, invocation: Invocation, { signal }:
  * Returns the new path of the data. The data moves first: a node that is interrupted after that
  * step looks like one that lost its disk, and never creates a new cluster (S8).
  */
-async function reset(node: Ways, confirmed: ResetPlan, session: Session): Promise<string | null> {
+async function reset(
+  node: LocalAccessConfig,
+  confirmed: ResetPlan,
+  session: Session,
+): Promise<string | null> {
   // A missing state directory is not created, because it could get the wrong owner or disk.
   const holdsLock = (await existing([node.stateDir])).length > 0;
   const lock = holdsLock ? await acquireStateLock(node.stateDir) : null;

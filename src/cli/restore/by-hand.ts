@@ -12,7 +12,7 @@ import { confirm } from '../output/confirm.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { locateEtcdFor } from '../snapshot/locate-etcd.ts';
-import { momentOf } from '../snapshot/moment-of.ts';
+import { pointInTimeOf } from '../snapshot/moment-of.ts';
 import { confirmLineage } from './carry-out.ts';
 import { pinnedTo } from './chosen-moment.ts';
 import { withSource } from './hand-source.ts';
@@ -36,7 +36,7 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-interface Restoring {
+interface RestoreContext {
   readonly invocation: Invocation;
   readonly session: Session;
   readonly memberPlan: ReturnType<typeof memberPlanOf>;
@@ -46,7 +46,7 @@ interface Restoring {
 async function restoreFrom(
   source: ManualRestoreSource,
   restore: ManualRestore,
-  { invocation, session, memberPlan, parts: { config, binaries } }: Restoring,
+  { invocation, session, memberPlan, parts: { config, binaries } }: RestoreContext,
 ): Promise<number> {
   const { terminal } = invocation;
   const totalBytes = await storedBytes(source);
@@ -62,19 +62,19 @@ async function restoreFrom(
     .finally(() => progress.end());
   const { id, revision } = fetched.facts;
   const name = fetched.changesUpTo === null ? id : restorePointName(id, revision);
-  const seen = source.kind === 'file' ? invocation : pinnedTo(name, invocation);
+  const pinned = source.kind === 'file' ? invocation : pinnedTo(name, invocation);
   const nowMs = systemClock.wallTime().getTime();
   const preview = renderPreview({ fetched, restore, memberPlan, config, binaries, nowMs });
   terminal.err(preview);
-  const isAlone = restore.leftOut(memberPlan.members).length === 0;
-  if (!isAlone) {
+  const excludesNoMember = restore.leftOut(memberPlan.members).length === 0;
+  if (!excludesNoMember) {
     const lineage = restore.present.identity?.lineage ?? fetched.facts.lineage ?? 'unknown';
-    await confirmLineage(lineage, seen, session);
+    await confirmLineage(lineage, pinned, session);
   } else if (!isOn('yes', invocation)) {
     await confirm({
       sentence: `\nThis restores ${config.dataDir} as a new, separate cluster.`,
       word: 'restore',
-      command: commandLineWith('--yes', seen),
+      command: commandLineWith('--yes', pinned),
       terminal,
       signal: session.signal,
     });
@@ -86,11 +86,11 @@ async function restoreFrom(
 }
 
 function membersGiven(invocation: Invocation) {
-  const moment = momentOf(invocation);
+  const moment = pointInTimeOf(invocation);
   return {
     initialCluster: ownFlag('initial-cluster', invocation) as string | undefined,
     token: ownFlag('initial-cluster-token', invocation) as string | undefined,
-    drawToken: () => `restored-${randomBytes(5).toString('hex')}`,
+    generateToken: () => `restored-${randomBytes(5).toString('hex')}`,
     isLatest: moment === null ? invocation.argument === 'latest' : moment.kind === 'time',
   };
 }

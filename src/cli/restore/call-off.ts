@@ -1,4 +1,4 @@
-import { askStatus, wayTo } from '../client/ask-reports.ts';
+import { askStatus, controlAddressOf } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
@@ -12,16 +12,16 @@ import { confirmLineage, nodeOf, throwIfNodeWouldRefuse } from './carry-out.ts';
  * coordinator is permanently gone. The node decides whether that is allowed.
  */
 export async function callOff(invocation: Invocation, session: Session): Promise<number> {
-  const at = await nodeOf(invocation, session);
+  const address = await nodeOf(invocation, session);
   const bounds = { timeoutMs: Number(ownFlag('timeout', invocation)), signal: session.signal };
-  const { cluster, node } = await askStatus(at, bounds);
+  const { cluster, node } = await askStatus(address, bounds);
   const { lineage } = cluster;
   const order = { kind: 'callOff', snapshotId: null, lineage } as const;
   await throwIfNodeWouldRefuse(order, invocation, session);
   await (lineage === null
     ? confirmWithoutLineage(node.name, invocation, session)
     : confirmLineage(lineage, invocation, session, 'This cancels the rollback.'));
-  await askNode(wayTo(at), { method: 'restore', order }, bounds);
+  await askNode(controlAddressOf(address), { method: 'restore', order }, bounds);
   const next = lineage === null ? 'checks its peers again' : `continues in lineage ${lineage}`;
   // The node must persist the cancellation first, which can fail. Only its status shows the result.
   invocation.terminal.out(

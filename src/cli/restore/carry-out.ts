@@ -1,6 +1,11 @@
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
-import { askInspection, askReceipt, askRestoreBlocker, wayTo } from '../client/ask-reports.ts';
+import {
+  askInspection,
+  askReceipt,
+  askRestoreBlocker,
+  controlAddressOf,
+} from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
@@ -28,7 +33,7 @@ export function nodeOf(invocation: Invocation, session: Session): Promise<NodeAd
 }
 
 /** Asks the node why it would refuse a request now. Returns null if it would not. */
-export async function obstacleTo(
+export async function fetchRestoreBlocker(
   order: OperatorRestoreRequest,
   invocation: Invocation,
   session: Session,
@@ -47,10 +52,10 @@ export async function throwIfNodeWouldRefuse(
   invocation: Invocation,
   session: Session,
 ): Promise<void> {
-  const obstacle = await obstacleTo(order, invocation, session);
-  if (obstacle === null) return;
+  const blocker = await fetchRestoreBlocker(order, invocation, session);
+  if (blocker === null) return;
   throw refused(
-    `The node would refuse this request: ${obstacle}.`,
+    `The node would refuse this request: ${blocker}.`,
     'Nothing was changed. Run "e2d status" to see what the node is waiting for.',
   );
 }
@@ -82,7 +87,7 @@ export async function confirmLineage(
  * Sends a restore request to a node, reports progress until it completes, and shows the node's
  * receipt. `leftBehind` is the range of revisions known to be discarded.
  */
-export async function carryOut(
+export async function executeRestore(
   {
     order,
     leftBehind,
@@ -96,7 +101,11 @@ export async function carryOut(
   const { timeoutMs, waitMs } = limitsIn(invocation);
   const before = await askInspection(node, { timeoutMs, signal });
   const tell = (line: string) => terminal.err(`${line}\n`);
-  await askNode(wayTo(node), { method: 'restore', order, leftBehind }, { timeoutMs, signal });
+  await askNode(
+    controlAddressOf(node),
+    { method: 'restore', order, leftBehind },
+    { timeoutMs, signal },
+  );
   const what = invocation.command.words[0] === 'recover' ? 'recovery' : 'restore';
   tell(`The node accepted the request. The ${what} continues even if you stop this command.`);
   const watch = new RestoreWatch({

@@ -3,29 +3,29 @@ import type { RestorePlan, RestoreRequest } from '../../../machines/backup/plann
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { largest } from '../../../machines/largest.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
-import { nameOfPlan, requestNamed } from '../../backup/snapshots/follow-plan.ts';
+import { nameOfPlan, parseRestoreRequest } from '../../backup/snapshots/follow-plan.ts';
 import type { Invocation } from '../command.ts';
-import { momentFlags } from '../snapshot/moment-flags.ts';
-import { momentOf } from '../snapshot/moment-of.ts';
+import { pointInTimeFlags } from '../snapshot/moment-flags.ts';
+import { pointInTimeOf } from '../snapshot/moment-of.ts';
 import { printWarnings } from '../snapshot/session.ts';
 import { refused } from './refusals.ts';
 
 /** Builds the restore request from the argument and `--to-time` or `--to-revision`. */
 export function requestOf(invocation: Invocation, { listing }: BackupReader): RestoreRequest {
-  const flagged = momentOf(invocation);
+  const fromFlags = pointInTimeOf(invocation);
   const { argument } = invocation;
   if (argument === undefined) {
-    if (flagged !== null) return flagged;
+    if (fromFlags !== null) return fromFlags;
     throw refused(
       'No snapshot was specified.',
       'Pass a snapshot ID, "latest", --to-time or --to-revision. Run "e2d snapshot list" to ' +
         'see the IDs.',
     );
   }
-  const named = requestNamed(argument, listing.entries);
-  if (flagged === null) return named;
+  const named = parseRestoreRequest(argument, listing.entries);
+  if (fromFlags === null) return named;
   const from = named.kind === 'snapshot' ? named.id : named.from;
-  return from === undefined ? flagged : { ...flagged, from };
+  return from === undefined ? fromFlags : { ...fromFlags, from };
 }
 
 /** A bare ID restores the snapshot without later changes, which an operator may not expect. */
@@ -43,14 +43,14 @@ export async function warnOfLaterChanges(
   printWarnings([warning], invocation);
 }
 
-export interface ShownPlan {
+export interface PlanPreview {
   /** The snapshot as it will be after the replay, under a name that pins that state. */
   readonly shown: SnapshotEntry;
   /** When the last replayed change was written; absent if there is none. */
   readonly changedAtMs?: number;
 }
 
-export async function shownPlan(plan: RestorePlan, backup: BackupReader): Promise<ShownPlan> {
+export async function previewPlan(plan: RestorePlan, backup: BackupReader): Promise<PlanPreview> {
   const { entry, revision, legs } = plan;
   if (entry.kind !== 'e2d' || revision === null) return { shown: entry };
   const shown = { ...entry, id: nameOfPlan(plan), record: { ...entry.record, revision } };
@@ -68,13 +68,13 @@ export async function shownPlan(plan: RestorePlan, backup: BackupReader): Promis
 }
 
 /** Returns the newest revision in the change logs of a lineage that have been listed. */
-export function newestListed(lineage: string, { contents }: BackupReader): number {
+export function newestListedRevision(lineage: string, { contents }: BackupReader): number {
   const logs = [...contents.logs.values()].filter(({ start }) => start.lineage === lineage);
   return largest(logs.map(newestIn));
 }
 
 /** Pins a command to one restore point, so that running it later does not pick a newer one. */
 export function pinnedTo(name: string, invocation: Invocation): Invocation {
-  const given = invocation.flags.given.filter(({ option }) => !(option in momentFlags));
+  const given = invocation.flags.given.filter(({ option }) => !(option in pointInTimeFlags));
   return { ...invocation, args: [name], flags: { ...invocation.flags, given } };
 }

@@ -12,16 +12,16 @@ import { refused } from './refusals.ts';
 /**
  * Returns the source that the operator named (`this-node` or a snapshot), or else the best one.
  * Throws `E2D_RESTORE_REFUSED` if this node cannot rebuild the cluster from it, and the errors of
- * `find`. `withOwnData` is the command that recovers from this node's data.
+ * `find`. `ownDataCommand` is the command that recovers from this node's data.
  */
 export function chosenSource(
   ranked: RankedSources,
   named: string | null,
   find: (text: string) => StoredSource,
-  withOwnData: string,
+  ownDataCommand: string,
 ): RankedSource {
   const { sources } = ranked;
-  if (named === null) return proposed(ranked, withOwnData);
+  if (named === null) return recommendedSource(ranked, ownDataCommand);
   if (named === 'this-node') {
     const own = sources.find(({ source }) => source.kind === 'survivor' && source.survivor.isOwn);
     const status = own?.source.kind === 'survivor' ? own.source.survivor.status : null;
@@ -42,12 +42,15 @@ export function chosenSource(
   return { source, revision: snapshot.revision, lost: lossOf(source, ranked), unfit: null };
 }
 
-function proposed({ best, unfathomed, sources }: RankedSources, withOwnData: string): RankedSource {
+function recommendedSource(
+  { best, unfathomed, sources }: RankedSources,
+  ownDataCommand: string,
+): RankedSource {
   if (unfathomed.length > 0) {
     throw refused(
       `${describeUnknownData(unfathomed)}, and may be newer than every known source.`,
       'Wait until etcd responds there, or run "e2d status" there to see why it does not. To ' +
-        `continue anyway, run "${withOwnData}" for this node's data, or pass --source ID for a ` +
+        `continue anyway, run "${ownDataCommand}" for this node's data, or pass --source ID for a ` +
         'snapshot.',
     );
   }
@@ -57,7 +60,7 @@ function proposed({ best, unfathomed, sources }: RankedSources, withOwnData: str
       ({ source }) => source.kind === 'survivor' && source.survivor.isOwn && source.survivor.status,
     );
     const otherwise = hasOwn
-      ? `To continue with the data on this node, run "${withOwnData}".`
+      ? `To continue with the data on this node, run "${ownDataCommand}".`
       : 'Run "e2d status" to see the other options.';
     throw refused(
       'There is no usable source to rebuild the cluster from.',

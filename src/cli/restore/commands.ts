@@ -2,8 +2,8 @@ import { duration, matching, text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Command } from '../command.ts';
-import { nodeSelectionFlags, readingKeys, store, timeout, tls } from '../common-flags.ts';
-import { momentFlags } from '../snapshot/moment-flags.ts';
+import { decryptionKeyFlags, nodeSelectionFlags, store, timeout, tls } from '../common-flags.ts';
+import { pointInTimeFlags } from '../snapshot/moment-flags.ts';
 
 const requestFlags = {
   yes: option(toggle, { help: 'skip the confirmation; requires --lineage' }),
@@ -25,11 +25,11 @@ export const restoreCommands: readonly Command[] = [
       'call-off': option(toggle, {
         help: 'cancel a pending restore, even if the node that started it is permanently lost',
       }),
-      ...momentFlags,
+      ...pointInTimeFlags,
       ...requestFlags,
       ...nodeSelectionFlags,
       ...store,
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...remoteFlags,
     },
     argument: { name: 'ID', optional: true },
@@ -60,7 +60,7 @@ export const restoreCommands: readonly Command[] = [
       ...requestFlags,
       ...nodeSelectionFlags,
       ...store,
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...tls,
     },
     examples: [

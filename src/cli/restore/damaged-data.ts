@@ -4,14 +4,14 @@ import { joinWithAnd } from '../../../machines/in-series.ts';
 import { isUnchecked, reportOfCheck, salvageOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { checkData } from '../../etcd/data-dir/check-data.ts';
-import { stampOf } from '../../etcd/data-dir/data-stamp.ts';
+import { dataFingerprintOf } from '../../etcd/data-dir/data-stamp.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 
 /**
  * Checks this node's files if its daemon has not. A running etcd notices damage only when it reads
  * the damaged part, and the daemon checks only after that.
  */
-export async function withOwnCheck(
+export async function withLocalDataCheck(
   report: StatusReport,
   dataDir: string,
   signal: AbortSignal,
@@ -21,11 +21,12 @@ export async function withOwnCheck(
   if (etcd.check !== undefined || !(isRejected || etcd.data === 'readable')) return report;
   const member = join(dataDir, 'member');
   try {
-    const before = await stampOf(member);
+    const before = await dataFingerprintOf(member);
     // With only --state-dir, the default data directory may belong to another node.
     if ((await readOwner(join(member, 'wal'))).memberId !== etcd.memberId) return report;
     const check = await checkData(member, signal);
-    const isDamaged = (isRejected || check.damaged !== null) && (await stampOf(member)) === before;
+    const isDamaged =
+      (isRejected || check.damaged !== null) && (await dataFingerprintOf(member)) === before;
     return isDamaged ? { ...report, etcd: { ...etcd, data: 'unreadable', check } } : report;
   } catch {
     // The caller may be allowed to query the node, but not to read its files.
@@ -35,14 +36,14 @@ export async function withOwnCheck(
 }
 
 /** Returns the revision of the damaged data that the operator saw, for the daemon to compare. */
-export function shownOfDamaged({
+export function damagedDataRevision({
   etcd,
 }: StatusReport): Pick<OperatorRestoreRequest, 'ownRevision'> {
   return etcd.check === undefined ? {} : { ownRevision: salvageOf(etcd.check)?.revision ?? 0 };
 }
 
 /** Returns the last revision that is known to be in this node's damaged data, or 0. */
-export function reachedByDamaged({ etcd: { check } }: StatusReport): number {
+export function lastDamagedRevision({ etcd: { check } }: StatusReport): number {
   return (check?.damaged === 'database' ? check.reached : check?.end.revision) ?? 0;
 }
 

@@ -9,9 +9,9 @@ import type { StatusReport } from '../../../machines/status-report.ts';
  */
 export function peerDataBlocker({ peers, waitingFor }: StatusReport): string | null {
   // The node may already know that a peer's data is irrelevant, as with a member that has left.
-  const isClear = waitingFor?.rule === 'S4' || waitingFor?.rule === 'S6';
+  const isPeerDataIrrelevant = waitingFor?.rule === 'S4' || waitingFor?.rule === 'S6';
   const holders = peers.filter(
-    ({ data, status }) => status === 'running' || (data !== 'none' && !isClear),
+    ({ data, status }) => status === 'running' || (data !== 'none' && !isPeerDataIrrelevant),
   );
   if (holders.length === 0) return null;
   const names = joinWithAnd(holders.map(({ name }) => name));
@@ -28,8 +28,8 @@ export function unreachableVoters(
 ): readonly string[] {
   if (entry.kind !== 'e2d') return [];
   const own = { peerUrl: '', clientUrl: etcd.clientUrl };
-  const here = [own, ...peers.filter(({ liveness }) => liveness === 'alive')];
+  const reachable = [own, ...peers.filter(({ liveness }) => liveness === 'alive')];
   return entry.record.members
-    .filter((member) => !member.learner && !here.some((node) => isNodeOfMember(node, member)))
+    .filter((member) => !member.learner && !reachable.some((node) => isNodeOfMember(node, member)))
     .map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`);
 }

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { mayAnswerLater } from '../client/control-client.ts';
+import { isTransientControlError } from '../client/control-client.ts';
 import type { RestoreWatch } from './watch.ts';
 
 export interface FollowOptions {
@@ -15,11 +15,11 @@ export interface FollowOptions {
   readonly nowMs?: () => number;
 }
 
-const missedAfterMs = 10_000;
+const unresponsiveAfterMs = 10_000;
 /** Stop following after this long without an answer. A service manager restarts e2d sooner. */
 const stopFollowingAfterMs = 60_000;
 /** The time that a plan's nodes need to notice that it was withdrawn, or to execute it. */
-const unsureForMs = 30_000;
+const unknownOutcomeGraceMs = 30_000;
 
 /**
  * Reports the progress of a restore until it completes, and returns the new cluster's report.
@@ -28,39 +28,44 @@ const unsureForMs = 30_000;
 export async function followRestore(options: FollowOptions): Promise<InspectReport> {
   const { watch, tell, signal, waitMs, pauseMs = 300, nowMs = () => performance.now() } = options;
   const endMs = nowMs() + waitMs;
-  let heardMs = nowMs();
+  let lastResponseMs = nowMs();
   let isUnresponsive = false;
-  let sureMs = heardMs;
+  let lastCertainMs = lastResponseMs;
   /** Why the outcome was unknown in the last answer. Kept because a failed e2d answers no more. */
-  let doubt: string | null = null;
+  let unknownReason: string | null = null;
   for (;;) {
     if (signal.aborted) {
       // If e2d has exited, only its next start shows whether it still has the request.
-      throw isUnresponsive ? unresponsive(doubt) : followInterruptedError(watch, signal.reason);
+      throw isUnresponsive
+        ? unresponsiveError(unknownReason)
+        : followInterruptedError(watch, signal.reason);
     }
     const report = await reportOrNull(options);
-    const silentMs = nowMs() - heardMs;
-    if (report === null && silentMs >= missedAfterMs && !isUnresponsive) {
+    const sinceResponseMs = nowMs() - lastResponseMs;
+    if (report === null && sinceResponseMs >= unresponsiveAfterMs && !isUnresponsive) {
       isUnresponsive = true;
       tell(
         'The e2d that accepted the request is not responding. It may have exited or be restarting.',
       );
     }
-    if (report === null && silentMs >= stopFollowingAfterMs) throw unresponsive(doubt);
+    if (report === null && sinceResponseMs >= stopFollowingAfterMs)
+      throw unresponsiveError(unknownReason);
     if (report !== null) {
-      heardMs = nowMs();
+      lastResponseMs = nowMs();
       isUnresponsive = false;
       const { lines, verdict } = watch.note(report);
       for (const line of lines) tell(line);
       if (verdict.kind === 'done') return report;
-      if (verdict.kind === 'failed') throw failed(verdict.sentence);
-      if (verdict.kind === 'blocked') throw blocked(verdict.sentence, verdict.command);
-      if (verdict.kind === 'overtaken') throw overtaken(verdict.by);
-      doubt = verdict.kind === 'unsure' ? verdict.sentence : null;
-      if (doubt === null) sureMs = heardMs;
-      else if (heardMs - sureMs >= unsureForMs) throw unsure(doubt);
+      if (verdict.kind === 'failed') throw failedError(verdict.sentence);
+      if (verdict.kind === 'blocked') throw blockedError(verdict.sentence, verdict.command);
+      if (verdict.kind === 'overtaken') throw supersededError(verdict.by);
+      unknownReason = verdict.kind === 'unsure' ? verdict.sentence : null;
+      if (unknownReason === null) lastCertainMs = lastResponseMs;
+      else if (lastResponseMs - lastCertainMs >= unknownOutcomeGraceMs)
+        throw unknownOutcomeError(unknownReason);
     }
-    if (nowMs() >= endMs) throw report === null ? unresponsive(doubt) : unfinished(watch, report);
+    if (nowMs() >= endMs)
+      throw report === null ? unresponsiveError(unknownReason) : unfinishedError(watch, report);
     await pause(pauseMs, undefined, { signal }).catch(() => undefined);
   }
 }
@@ -70,12 +75,12 @@ async function reportOrNull({ ask, watch, signal }: FollowOptions): Promise<Insp
     return await ask(watch.seq);
   } catch (problem) {
     if (signal.aborted) return null;
-    if (mayAnswerLater(problem)) return null;
+    if (isTransientControlError(problem)) return null;
     throw problem;
   }
 }
 
-function failed(sentence: string): E2dError {
+function failedError(sentence: string): E2dError {
   return new E2dError(`The restore failed: ${sentence}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy:
@@ -84,14 +89,14 @@ function failed(sentence: string): E2dError {
   });
 }
 
-function blocked(sentence: string, command: string): E2dError {
+function blockedError(sentence: string, command: string): E2dError {
   return new E2dError(`The restore cannot continue: ${sentence.replace(/\.$/, '')}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy: command,
   });
 }
 
-function unsure(sentence: string): E2dError {
+function unknownOutcomeError(sentence: string): E2dError {
   return new E2dError(`The outcome of the restore is unknown: ${sentence}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy: 'Do not repeat the request until "e2d status" on the other nodes shows the outcome.',
@@ -99,7 +104,7 @@ function unsure(sentence: string): E2dError {
 }
 
 /** Returns the error for the losing one of two competing requests to rebuild a cluster. */
-function overtaken(by: readonly string[]): E2dError {
+function supersededError(by: readonly string[]): E2dError {
   const who = by.length === 0 ? 'another node' : by.join(' or ');
   return new E2dError(
     `This request was not carried out: a request to ${who} rebuilt the cluster first.`,
@@ -124,8 +129,8 @@ function followInterruptedError({ kind }: RestoreWatch, cause: unknown): E2dErro
   });
 }
 
-function unresponsive(doubt: string | null): E2dError {
-  if (doubt !== null) return unsure(doubt);
+function unresponsiveError(unknownReason: string | null): E2dError {
+  if (unknownReason !== null) return unknownOutcomeError(unknownReason);
   return new E2dError(
     'The restore has not finished: the e2d that accepted the request is not responding.',
     {
@@ -144,7 +149,7 @@ function cancelHint(kind: RestoreWatch['kind']): string {
     : '';
 }
 
-function unfinished({ kind }: RestoreWatch, { next }: InspectReport): E2dError {
+function unfinishedError({ kind }: RestoreWatch, { next }: InspectReport): E2dError {
   return new E2dError(`The restore has not finished yet. Next: ${next}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy:

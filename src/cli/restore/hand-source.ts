@@ -8,8 +8,8 @@ import { isFile } from '../../files/is-file.ts';
 import type { Invocation } from '../command.ts';
 import { usageError } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { momentOf } from '../snapshot/moment-of.ts';
-import { readBackup, seekerFor } from '../snapshot/past.ts';
+import { pointInTimeOf } from '../snapshot/moment-of.ts';
+import { readBackup, restoreTargetFor } from '../snapshot/past.ts';
 import { withStore } from '../snapshot/session.ts';
 import { requestOf, warnOfLaterChanges } from './chosen-moment.ts';
 
@@ -24,7 +24,7 @@ export async function withSource<T>(
   work: (source: ManualRestoreSource) => Promise<T>,
 ): Promise<T> {
   const { environment, values } = session;
-  const moment = momentOf(invocation);
+  const moment = pointInTimeOf(invocation);
   const { argument } = invocation;
   if (argument === undefined && moment === null) {
     throw usageError('Specify a snapshot, a file or a point in time.', invocation);
@@ -39,17 +39,20 @@ export async function withSource<T>(
     const keys = await readKeys(snapshotKeyFilesOf(values, environment));
     return work({ kind: 'file', path, keys });
   }
-  if (argument?.startsWith('/') || argument?.startsWith('.')) throw noSuchFile(path);
+  if (argument?.startsWith('/') || argument?.startsWith('.')) throw fileNotFoundError(path);
   return withStore(session, invocation, async (opened) => {
     const backup = await readBackup(opened, invocation);
-    const query = { request: requestOf(invocation, backup), seeker: seekerFor(null, backup) };
+    const query = {
+      request: requestOf(invocation, backup),
+      seeker: restoreTargetFor(null, backup),
+    };
     const plan = await requirePlan(backup, query);
     await warnOfLaterChanges(plan, backup, invocation);
     return work({ kind: 'store', snapshots: opened.snapshots, backup, query, plan });
   });
 }
 
-function noSuchFile(path: string): E2dError {
+function fileNotFoundError(path: string): E2dError {
   return new E2dError(`The file ${path} was not found.`, {
     code: 'E2D_SNAPSHOT_UNKNOWN',
     remedy: 'Pass a snapshot file, or an ID from "e2d snapshot list".',

@@ -21,8 +21,8 @@ export function latestLineage(
   entries: readonly SnapshotEntry[],
 ): LatestLineage {
   const known = successor?.lineage ?? own ?? '';
-  const isLeft = successor !== null && successor.lineage === null;
-  const since = lineagesSince(entries, known).filter((one) => !isLeft || one !== own);
+  const hasLeftLineage = successor !== null && successor.lineage === null;
+  const since = lineagesSince(entries, known).filter((one) => !hasLeftLineage || one !== own);
   const [latest, ...others] = since;
   if (latest === undefined) {
     const sentence =

@@ -8,7 +8,7 @@ export interface MembersGiven {
   /** A validated `name=url,...` list. */
   readonly initialCluster: string | undefined;
   readonly token: string | undefined;
-  readonly drawToken: () => string;
+  readonly generateToken: () => string;
   /** True if the restore point was given as `latest` or as a time. */
   readonly isLatest: boolean;
 }
@@ -24,19 +24,19 @@ export interface MemberPlan {
 /** Determines the member list. Throws `E2D_BAD_CONFIG`, listing every inconsistency. */
 export function memberPlanOf(
   given: MembersGiven,
-  { name: asked, urls: { peerAdvertise: peerUrl }, requiredSize }: NodeConfig,
+  { name: configuredName, urls: { peerAdvertise: peerUrl }, requiredSize }: NodeConfig,
   identity: Identity | null,
 ): MemberPlan {
-  const { initialCluster, drawToken } = given;
-  const token = given.token ?? drawToken();
+  const { initialCluster, generateToken } = given;
+  const token = given.token ?? generateToken();
   if (initialCluster === undefined) {
-    const name = asked ?? identity?.name ?? token;
+    const name = configuredName ?? identity?.name ?? token;
     return { token, name, members: [{ name, peerUrl }] };
   }
   const members = initialCluster.split(',').map(memberOf);
   const own = members.find((member) => member.peerUrl === peerUrl);
   const problems = [
-    ...problemsOfSeveral(given, members),
+    ...multiMemberProblems(given, members),
     ...(members.length === requiredSize
       ? []
       : [
@@ -45,8 +45,8 @@ export function memberPlanOf(
     ...(own === undefined
       ? [`--initial-cluster does not include this node's peer URL ${peerUrl}.`]
       : []),
-    ...(own !== undefined && asked !== null && asked !== own.name
-      ? [`--initial-cluster names this node ${own.name}, but --name is ${asked}.`]
+    ...(own !== undefined && configuredName !== null && configuredName !== own.name
+      ? [`--initial-cluster names this node ${own.name}, but --name is ${configuredName}.`]
       : []),
   ];
   if (problems.length > 0) throw badConfig({ problems, warnings: [] }, help);
@@ -55,20 +55,20 @@ export function memberPlanOf(
 
 const help = 'e2d snapshot restore --help';
 
-function problemsOfSeveral(
-  { token, drawToken, isLatest }: MembersGiven,
+function multiMemberProblems(
+  { token, generateToken, isLatest }: MembersGiven,
   members: readonly NamedMember[],
 ): readonly string[] {
-  const isAlone = members.length === 1;
+  const isSingleMember = members.length === 1;
   const [names, urls] = [members.map(({ name }) => name), members.map((one) => one.peerUrl)];
   return [
-    ...(token === undefined && !isAlone
+    ...(token === undefined && !isSingleMember
       ? [
           '--initial-cluster requires an --initial-cluster-token that is the same on every ' +
-            `node and has never been used, such as ${drawToken()}.`,
+            `node and has never been used, such as ${generateToken()}.`,
         ]
       : []),
-    ...(isLatest && !isAlone
+    ...(isLatest && !isSingleMember
       ? [
           '"latest" or a time may select a different restore point on each node. Pass a ' +
             'snapshot ID or --to-revision.',

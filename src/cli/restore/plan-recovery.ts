@@ -10,7 +10,7 @@ import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { ownFlag } from '../own-flags.ts';
 import { chosenSource } from './chosen-source.ts';
-import { reachedByDamaged, shownOfDamaged } from './damaged-data.ts';
+import { damagedDataRevision, lastDamagedRevision } from './damaged-data.ts';
 import type { LatestLineage } from './latest-lineage.ts';
 import { recoverableLineage, refused } from './refusals.ts';
 import { type RecoveryView, renderIntent, renderRecoverySources } from './render-recovery.ts';
@@ -30,7 +30,7 @@ export interface RecoveryFindings {
   readonly movedAside: readonly string[];
 }
 
-interface Remains {
+interface RecoveryInputs {
   /** The daemon's report, without the command's own check of the data. */
   readonly told: StatusReport;
   readonly view: RecoveryView;
@@ -43,22 +43,22 @@ interface RecoveryPlan {
 }
 
 /** Ranks the sources that were found. */
-export function viewOf(report: StatusReport, findings: RecoveryFindings): RecoveryView {
+export function recoveryViewOf(report: StatusReport, findings: RecoveryFindings): RecoveryView {
   const { survivors, stored, parentLineage, movedAside } = findings;
   const { cluster } = report;
   const { latest, snapshots } = stored;
   const isOwn = latest.lineage === cluster.lineage;
-  const reached = Math.max(stored.reached, isOwn ? reachedByDamaged(report) : 0);
+  const reached = Math.max(stored.reached, isOwn ? lastDamagedRevision(report) : 0);
   const clusterId = isOwn ? cluster.id : (cluster.successor?.clusterId ?? 'unknown');
   const lineage = latest.lineage ?? 'unknown';
   const known = { clusterId, lineage, reached, ...(parentLineage && isOwn && { parentLineage }) };
   const ranked = rankSources({ survivors, snapshots, ...known });
-  return { report, latest, ...shownOf(ranked), storeProblem: stored.problem, movedAside };
+  return { report, latest, ...limitSnapshots(ranked), storeProblem: stored.problem, movedAside };
 }
 
 /** Prints the sources and what the chosen one loses. Throws `E2D_RESTORE_REFUSED`. */
 export function planRecovery(
-  { told, view, stored }: Remains,
+  { told, view, stored }: RecoveryInputs,
   invocation: Invocation,
 ): RecoveryPlan {
   const { terminal } = invocation;
@@ -66,18 +66,18 @@ export function planRecovery(
   const lineage = recoverableLineage(told);
   terminal.out(renderRecoverySources(view));
   const named = ownFlag('source', invocation);
-  const withOwnData = commandLineWith('--source this-node', invocation);
-  if (named === undefined) refuseWithoutLineage(stored.latest, withOwnData);
+  const ownDataCommand = commandLineWith('--source this-node', invocation);
+  if (named === undefined) refuseWithoutLineage(stored.latest, ownDataCommand);
   const source = typeof named === 'string' ? named : null;
-  const chosen = chosenSource(view.ranked, source, stored.find, withOwnData);
+  const chosen = chosenSource(view.ranked, source, stored.find, ownDataCommand);
   if (source === null && chosen.source.kind === 'snapshot' && stored.refusal) throw stored.refusal;
   terminal.out(renderIntent(chosen, view));
-  if (named === undefined) refuseUnreadableStore(report, stored.problem, withOwnData);
+  if (named === undefined) refuseUnreadableStore(report, stored.problem, ownDataCommand);
   const latest = stored.latest.lineage ?? lineage;
   const snapshotId = chosen.source.kind === 'snapshot' ? chosen.source.snapshot.id : null;
   const successor = latest === lineage ? {} : { successor: latest };
   const seen =
-    report.etcd.data === 'unreadable' ? shownOfDamaged(told) : ownRevisionIn(view.ranked);
+    report.etcd.data === 'unreadable' ? damagedDataRevision(told) : ownRevisionIn(view.ranked);
   const shown = snapshotId === null ? {} : seen;
   return { order: { kind: 'rebuild', snapshotId, lineage, ...successor, ...shown }, chosen };
 }
@@ -92,7 +92,7 @@ function ownRevisionIn({ sources }: RankedSources): Pick<OperatorRestoreRequest,
 }
 
 /** Keeps only the best snapshots for display, after all of them have been ranked. */
-function shownOf(ranked: RankedSources): Pick<RecoveryView, 'ranked' | 'olderSnapshots'> {
+function limitSnapshots(ranked: RankedSources): Pick<RecoveryView, 'ranked' | 'olderSnapshots'> {
   const snapshots = ranked.sources.filter(({ source }) => source.kind === 'snapshot');
   const left = new Set(snapshots.slice(shownSnapshots));
   const sources = ranked.sources.filter((one) => !left.has(one));
@@ -100,11 +100,11 @@ function shownOf(ranked: RankedSources): Pick<RecoveryView, 'ranked' | 'olderSna
 }
 
 /** S15: throws `E2D_RESTORE_REFUSED` if the latest lineage is unknown. */
-function refuseWithoutLineage({ lineage, sentence }: LatestLineage, withOwnData: string): void {
+function refuseWithoutLineage({ lineage, sentence }: LatestLineage, ownDataCommand: string): void {
   if (lineage !== null) return;
   throw refused(
     sentence,
-    `Reattach the disk that was used last. To continue without it, run "${withOwnData}" for ` +
+    `Reattach the disk that was used last. To continue without it, run "${ownDataCommand}" for ` +
       "this node's data, or pass --source ID for a snapshot.",
   );
 }
@@ -116,13 +116,13 @@ function refuseWithoutLineage({ lineage, sentence }: LatestLineage, withOwnData:
 function refuseUnreadableStore(
   { snapshots }: StatusReport,
   problem: string | null,
-  withOwnData: string,
+  ownDataCommand: string,
 ): void {
   if (snapshots === null || problem === null) return;
   throw refused(
     'Cannot read the backup store, which may have newer data than the surviving nodes: ' +
       `${problem.replace(/\.$/, '')}.`,
     "Give this command access to the backup store. To continue with this node's data instead, " +
-      `run "${withOwnData}".`,
+      `run "${ownDataCommand}".`,
   );
 }

@@ -9,16 +9,16 @@ import {
   type RestoreSource,
 } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { restoreBytes } from '../../backup/restore/disk-room.ts';
+import { restoreSpaceForEntry } from '../../backup/restore/disk-room.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { askRestoreDisk } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { nodeOf, obstacleTo } from './carry-out.ts';
+import { fetchRestoreBlocker, nodeOf } from './carry-out.ts';
 import { settledRestoreBlocker } from './settled-obstacle.ts';
 
-interface Intended {
+interface RestoreIntent {
   readonly order: OperatorRestoreRequest;
   readonly report: StatusReport;
   /** Null for the node's own data. */
@@ -27,14 +27,14 @@ interface Intended {
 
 /** S27: throws if a restore or a recovery cannot succeed. A dry run calls this too. */
 export async function preflightRestore(
-  { order, report, source }: Intended,
+  { order, report, source }: RestoreIntent,
   invocation: Invocation,
   session: Session,
 ): Promise<void> {
   const options = { timeoutMs: Number(ownFlag('timeout', invocation)), signal: session.signal };
   const disk = await askRestoreDisk(await nodeOf(invocation, session), options);
-  const obstacle = await settledRestoreBlocker(
-    () => obstacleTo(order, invocation, session),
+  const blockerReason = await settledRestoreBlocker(
+    () => fetchRestoreBlocker(order, invocation, session),
     report,
     {
       tell: invocation.terminal.err,
@@ -42,7 +42,7 @@ export async function preflightRestore(
     },
   );
   const refusal = blocker(
-    `The node would refuse this request: ${obstacle}.`,
+    `The node would refuse this request: ${blockerReason}.`,
     'Nothing was changed. Run "e2d status" to see what the node is waiting for.',
     'E2D_RESTORE_REFUSED',
   );
@@ -51,7 +51,10 @@ export async function preflightRestore(
     ...checkRestore(data, report.etcd.version, disk),
     ...checkPeerDisks(data, order.kind, report),
   ];
-  enforcePreflight(obstacle === null ? findings : [refusal, ...findings], invocation.terminal.err);
+  enforcePreflight(
+    blockerReason === null ? findings : [refusal, ...findings],
+    invocation.terminal.err,
+  );
 }
 
 export function backupSource(entry: SnapshotEntry, legs: RestorePlan['legs'] = []): RestoreSource {
@@ -63,7 +66,7 @@ export function backupSource(entry: SnapshotEntry, legs: RestorePlan['legs'] = [
         : entry.etcdVersion;
   return {
     name: `Snapshot ${entry.id}`,
-    neededBytes: restoreBytes(entry, { withChanges: legs.length > 0 }),
+    neededBytes: restoreSpaceForEntry(entry, { withChanges: legs.length > 0 }),
     etcdVersion: /^\d+\.\d+/.test(version) ? version : null,
   };
 }

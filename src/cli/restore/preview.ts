@@ -70,7 +70,7 @@ export function renderApproval(parts: PreviewParts): string {
   const range = discardedRangeOf(parts);
   return [
     snapshotLines(parts),
-    ...atStakeLines(parts),
+    ...dataAtRiskLines(parts),
     ...(range === null ? [] : [`Will be discarded: at least ${formatRevisionRange(range)}.`]),
     '',
   ].join('\n');
@@ -81,7 +81,7 @@ export function renderRebuild(parts: PreviewParts): string {
   const { report, entry } = parts;
   const { node, etcd, cluster, peers } = report;
   const range = discardedRangeOf(parts);
-  const away = unreachableVoters(report, entry);
+  const unreachable = unreachableVoters(report, entry);
   const isOwn = entry.kind === 'e2d' && entry.record.lineage === cluster.lineage;
   const salvageable = [{ name: node.name, salvage: salvageOf(etcd.check) }, ...peers].flatMap(
     ({ name, salvage }) =>
@@ -100,9 +100,9 @@ export function renderRebuild(parts: PreviewParts): string {
     ...(range === null ? [] : [`Will be discarded: ${formatRevisionRange(range)}.`]),
     ...salvageable,
     ...damageLines(report),
-    ...(away.length === 0
+    ...(unreachable.length === 0
       ? []
-      : [`Writes that reached only ${joinWithAnd(away)} will be lost too.`]),
+      : [`Writes that reached only ${joinWithAnd(unreachable)} will be lost too.`]),
     'Will be moved aside: the damaged data.',
     ...expiryLines,
     '',
@@ -114,19 +114,19 @@ function snapshotLines(parts: PreviewParts): string {
   return linesOf([['snapshot', parts.entry.id], ...facts]);
 }
 
-function atStakeLines(parts: PreviewParts): readonly string[] {
+function dataAtRiskLines(parts: PreviewParts): readonly string[] {
   const { report, entry } = parts;
-  const held = peerDataBlocker(report);
-  if (held !== null) return [`Blocked: ${held}.`];
-  const away = unreachableVoters(report, entry);
+  const blocker = peerDataBlocker(report);
+  if (blocker !== null) return [`Blocked: ${blocker}.`];
+  const unreachable = unreachableVoters(report, entry);
   const size = report.cluster.requiredSize;
   return [
     `No reachable node has data. All ${size} nodes will restore this snapshot as a new lineage.`,
     keptLine(parts),
-    ...(away.length === 0
+    ...(unreachable.length === 0
       ? []
       : [
-          `UNREACHABLE members of the snapshot's cluster: ${joinWithAnd(away)}.`,
+          `UNREACHABLE members of the snapshot's cluster: ${joinWithAnd(unreachable)}.`,
           'Will be discarded: any data on those members, even if they come back (S2).',
         ]),
   ];

@@ -5,9 +5,9 @@ import { linesOf, type Row } from '../snapshot/render.ts';
 /** Formats a receipt. `path` is its file on the node that received the request. */
 export function renderReceipt(receipt: RestoreReceipt, path: string): string {
   const { source, before, after, movedAside, node } = receipt;
-  const of = source.revision === null ? '' : ` (revision ${source.revision})`;
+  const revisionNote = source.revision === null ? '' : ` (revision ${source.revision})`;
   const rows: readonly Row[] = [
-    ['kept', `${source.name}${of}`],
+    ['kept', `${source.name}${revisionNote}`],
     ['discarded', describeDiscarded(receipt)],
     ['', describeSafetySnapshot(receipt)],
     ['old lineage', before.lineage ?? 'unknown'],
@@ -36,8 +36,8 @@ function describeSafetySnapshot({ freshSnapshot, kind, copy }: RestoreReceipt): 
 function describeDiscarded({ source, before, leftBehind, copy }: RestoreReceipt): string {
   if (copy !== undefined) return `the key history up to revision ${copy.ofRevision}`;
   if (leftBehind !== null) return formatRevisionRange(leftBehind);
-  const isOfOther = source.lineage !== null && source.lineage !== before.lineage;
-  return isOfOther && before.lineage !== null
+  const isOtherLineage = source.lineage !== null && source.lineage !== before.lineage;
+  return isOtherLineage && before.lineage !== null
     ? `all data of lineage ${before.lineage}`
     : 'later writes, if there were any';
 }

@@ -5,7 +5,7 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { throwOnConfigProblems } from '../../config/bad-config.ts';
-import { openFindings } from '../../config/given.ts';
+import { createFindings } from '../../config/given.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { decideTls } from '../../config/tls-files.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
@@ -15,17 +15,17 @@ import { askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
-import { carryOut, confirmLineage } from './carry-out.ts';
-import { withOwnCheck } from './damaged-data.ts';
+import { confirmLineage, executeRestore } from './carry-out.ts';
+import { withLocalDataCheck } from './damaged-data.ts';
 import { ownDataEnd } from './own-data-end.ts';
-import { planRecovery, type RecoveryFindings, viewOf } from './plan-recovery.ts';
+import { planRecovery, type RecoveryFindings, recoveryViewOf } from './plan-recovery.ts';
 import { preflightRestore } from './preflight.ts';
 import { recoverableLineage } from './refusals.ts';
 import { storedSources } from './stored-sources.ts';
 import { askSurvivors, survivorsIn } from './survivors.ts';
 
-const settledWithinMs = 8_000;
-const lookEveryMs = 500;
+const settleTimeoutMs = 8_000;
+const pollIntervalMs = 500;
 
 /** S15: shows what remains of a cluster without quorum, and rebuilds it after confirmation. */
 export async function run(invocation: Invocation): Promise<number> {
@@ -35,9 +35,9 @@ export async function run(invocation: Invocation): Promise<number> {
     const ask = () => askStatus(stateDir, { timeoutMs, signal: session.signal });
     const told = await settledReport(ask, invocation, session);
     recoverableLineage(told);
-    const report = await withOwnCheck(told, dataDir, session.signal);
+    const report = await withLocalDataCheck(told, dataDir, session.signal);
     const findings = await findRecoverySources(report, invocation, session);
-    const view = viewOf(report, findings);
+    const view = recoveryViewOf(report, findings);
     const { stored } = findings;
     const { order, chosen } = planRecovery({ told, view, stored }, invocation);
     const { snapshotId } = order;
@@ -49,13 +49,13 @@ export async function run(invocation: Invocation): Promise<number> {
       withSource(snapshotId ?? 'this-node', invocation),
       session,
     );
-    await carryOut({ order, leftBehind: chosen.lost }, invocation, session);
+    await executeRestore({ order, leftBehind: chosen.lost }, invocation, session);
     return 0;
   });
 }
 
 /**
- * Polls until the node reports no quorum and no suspect peers, or for `settledWithinMs`, and
+ * Polls until the node reports no quorum and no suspect peers, or for `settleTimeoutMs`, and
  * returns the last report. Until gossip detects that a member died, that member still appears to
  * have quorum or unknown data.
  */
@@ -64,20 +64,20 @@ async function settledReport(
   { terminal }: Invocation,
   { signal }: Session,
 ): Promise<StatusReport> {
-  const endMs = systemClock.nowMs() + settledWithinMs;
-  for (let isTold = false; ; isTold = true) {
+  const endMs = systemClock.nowMs() + settleTimeoutMs;
+  for (let isReported = false; ; isReported = true) {
     const report = await ask();
     const { state, witnesses } = report.quorum;
     const hasQuorum = state === 'held' || witnesses.length > 0;
     const isSettled = !hasQuorum && !report.peers.some(({ liveness }) => liveness === 'suspect');
     if (isSettled || systemClock.nowMs() >= endMs) return report;
-    const seconds = settledWithinMs / 1_000;
+    const seconds = settleTimeoutMs / 1_000;
     const found = hasQuorum
       ? 'The cluster appears to have quorum'
       : 'Another node may still be running';
-    const sentence = `${found}. Waiting up to ${seconds} s in case it has only just failed.`;
-    if (!isTold) terminal.err(`${sentence}\n`);
-    await pause(lookEveryMs, undefined, { signal });
+    const message = `${found}. Waiting up to ${seconds} s in case it has only just failed.`;
+    if (!isReported) terminal.err(`${message}\n`);
+    await pause(pollIntervalMs, undefined, { signal });
   }
 }
 
@@ -97,11 +97,11 @@ async function findRecoverySources(
     const { parentLineage } = identity?.lineage === cluster.lineage ? identity : {};
     const names = await readdir(dataDir).catch(() => []);
     const movedAside = names.filter((name) => movedAsideAt(name) !== null);
-    const sought = { cluster, parentLineage, etcdVersion: report.etcd.version, nowMs: Date.now() };
+    const search = { cluster, parentLineage, etcdVersion: report.etcd.version, nowMs: Date.now() };
     const readOwn = () => ownDataEnd(dataDir, report);
     const [survivors, stored] = await Promise.all([
       askSurvivors(survivorsIn(report), { pool, readOwn, signal, timeoutMs }),
-      storedSources(sought, invocation, session, report),
+      storedSources(search, invocation, session, report),
     ]);
     const aside = movedAside.map((name) => join(dataDir, name));
     return { survivors, stored, parentLineage, movedAside: aside };
@@ -112,7 +112,7 @@ async function findRecoverySources(
 
 /** Returns the client certificates for etcd from the node's configuration. */
 async function tlsOf({ command }: Invocation, { values, environment }: Session) {
-  const findings = openFindings();
+  const findings = createFindings();
   const { tls } = decideTls(values, new Map(), { environment, findings });
   throwOnConfigProblems(findings, helpOf(command));
   return endpointTls(tls);

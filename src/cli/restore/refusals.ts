@@ -32,9 +32,13 @@ export function restoreModeOf(report: StatusReport): RestoreMode {
 }
 
 function hasOnlyDamagedData({ etcd, peers, cluster }: StatusReport): boolean {
-  const here = [etcd, ...peers.filter(({ liveness }) => liveness === 'alive')];
-  const held = here.map(({ data }) => data).filter((data) => data !== 'none');
-  return cluster.lineage !== null && held.length > 0 && held.every((data) => data === 'unreadable');
+  const reachable = [etcd, ...peers.filter(({ liveness }) => liveness === 'alive')];
+  const dataStates = reachable.map(({ data }) => data).filter((data) => data !== 'none');
+  return (
+    cluster.lineage !== null &&
+    dataStates.length > 0 &&
+    dataStates.every((data) => data === 'unreadable')
+  );
 }
 
 /**

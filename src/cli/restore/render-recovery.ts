@@ -38,7 +38,7 @@ export function renderRecoverySources(view: RecoveryView): string {
     `Cluster ${cluster.id ?? 'unknown'} (lineage ${cluster.lineage}) has no quorum, as seen ` +
       'from this node.',
     ...(latest.sentence === null ? [] : [latest.sentence]),
-    proposalInWords(ranked),
+    describeRecommendation(ranked),
     '',
     ...table(
       header,
@@ -59,7 +59,7 @@ export function renderRecoverySources(view: RecoveryView): string {
   ].join('\n');
 }
 
-function proposalInWords({ best, unfathomed }: RankedSources): string {
+function describeRecommendation({ best, unfathomed }: RankedSources): string {
   if (unfathomed.length > 0) return `Recommended: none. ${describeUnknownData(unfathomed)}.`;
   return best === null
     ? 'Recommended: none. No usable source is left.'
@@ -114,8 +114,8 @@ function describeLoss(
   { lineage, unfathomed, sources }: RankedSources,
 ): string {
   const { source, lost, unfit } = ranked;
-  if (unfit !== null) return `${isOfOtherLineage(source, lineage) ? 'ALL data' : '?'} (${unfit})`;
-  if (isOfOtherLineage(source, lineage)) return `all data of lineage ${lineage}`;
+  if (unfit !== null) return `${isFromOtherLineage(source, lineage) ? 'ALL data' : '?'} (${unfit})`;
+  if (isFromOtherLineage(source, lineage)) return `all data of lineage ${lineage}`;
   const isAnyDamaged = sources.some(
     ({ source: one }) => one.kind === 'survivor' && one.survivor.damage,
   );
@@ -180,7 +180,7 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
           `Will be kept: all writes up to revision ${chosen.revision}, copied into the new ` +
             'cluster.',
         ]),
-    lossInWords(chosen, view),
+    describeDiscarded(chosen, view),
     ...damageLines(report),
     `Will be moved aside: the original data on ${joinWithAnd([report.node.name, ...others])}.`,
     ...(others.length === 0
@@ -191,7 +191,7 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
   ].join('\n');
 }
 
-function lossInWords(
+function describeDiscarded(
   { source, lost, unfit }: RankedSource,
   { report, latest: { lineage }, ranked }: RecoveryView,
 ): string {
@@ -199,7 +199,7 @@ function lossInWords(
   if (unfit !== null && status !== null && status.clusterId === report.cluster.id) {
     return `Will be discarded: ALL writes that this source lacks (${unfit}).`;
   }
-  if (unfit !== null || isOfOtherLineage(source, lineage)) {
+  if (unfit !== null || isFromOtherLineage(source, lineage)) {
     return (
       'Will be discarded: ALL data in the cluster. This source is not from ' +
       `${lineage === null ? 'its latest lineage' : `lineage ${lineage}`}.`
@@ -219,6 +219,6 @@ function lossInWords(
   return `Will be discarded: ${losses.join(', and ') || none}.`;
 }
 
-function isOfOtherLineage(source: Source, lineage: string | null): boolean {
+function isFromOtherLineage(source: Source, lineage: string | null): boolean {
   return source.kind === 'snapshot' && source.snapshot.lineage !== lineage;
 }

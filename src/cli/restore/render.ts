@@ -1,5 +1,5 @@
 import { joinWithAnd } from '../../../machines/in-series.ts';
-import type { Fetched, ManualRestore, PresentState } from '../../backup/restore/by-hand.ts';
+import type { FetchedRestore, LocalState, ManualRestore } from '../../backup/restore/by-hand.ts';
 import type { ManualRestoreReceipt } from '../../backup/restore/receipt.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
@@ -12,7 +12,7 @@ import type { MemberPlan } from './member-plan.ts';
 import { formatRevisionRange } from './receipt.ts';
 
 export interface PreviewParts {
-  readonly fetched: Fetched;
+  readonly fetched: FetchedRestore;
   readonly restore: Pick<ManualRestore, 'present' | 'leftOut' | 'leftBehind'>;
   readonly memberPlan: MemberPlan;
   readonly config: Pick<NodeConfig, 'dataDir' | 'urls' | 'requiredSize'>;
@@ -44,15 +44,15 @@ export function renderPreview(parts: PreviewParts): string {
     ['restore into', config.dataDir],
     ['existing data', describeExistingData(restore.present)],
     ...(range === null ? [] : [['will discard', formatRevisionRange(range)] as const]),
-    ['old identity', identityInWords(restore.present)],
+    ['old identity', describeIdentity(restore.present)],
     ['new identity', `${name} at ${config.urls.peerAdvertise}, in a new lineage (token ${token})`],
     ['other members', describeOtherMembers(memberPlan, config.requiredSize)],
-    ...(leftOut.length === 0 ? [] : [['left out', leftOutInWords(leftOut)] as const]),
+    ...(leftOut.length === 0 ? [] : [['left out', describeExcluded(leftOut)] as const]),
   ]);
   return restore.present.data.kind === 'none' ? facts : `${facts}${expiryLines.join('\n')}\n`;
 }
 
-function describeExistingData({ data }: PresentState): string {
+function describeExistingData({ data }: LocalState): string {
   if (data.kind === 'none') return 'none';
   const aside = 'will be moved aside (S3)';
   return data.kind === 'unreadable'
@@ -60,7 +60,7 @@ function describeExistingData({ data }: PresentState): string {
     : `an etcd member; ${aside}`;
 }
 
-function identityInWords({ identity }: PresentState): string {
+function describeIdentity({ identity }: LocalState): string {
   if (identity === null) return 'none';
   const { name, memberId, lineage } = identity;
   const member = memberId === null ? 'not a member' : `member ${memberId}`;
@@ -74,7 +74,7 @@ function describeOtherMembers({ members, name }: MemberPlan, requiredSize: numbe
   return `none yet; ${requiredSize - 1} more can join with no data`;
 }
 
-function leftOutInWords(members: readonly string[]): string {
+function describeExcluded(members: readonly string[]): string {
   const they = members.length === 1 ? 'it is' : 'they are';
   const why = `${they} not serving now; any newer data there will be discarded (S2)`;
   return `${joinWithAnd(members)}: ${why}`;

@@ -5,23 +5,23 @@ import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
-import { followPlan } from '../../backup/snapshots/follow-plan.ts';
+import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
 import { askLogPosition, askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
-import { readBackup, seekerFor } from '../snapshot/past.ts';
+import { readBackup, restoreTargetFor } from '../snapshot/past.ts';
 import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
 import { callOff } from './call-off.ts';
-import { carryOut, confirmLineage, nodeOf } from './carry-out.ts';
+import { confirmLineage, executeRestore, nodeOf } from './carry-out.ts';
 import {
-  newestListed,
+  newestListedRevision,
   pinnedTo,
+  previewPlan,
   requestOf,
-  shownPlan,
   warnOfLaterChanges,
 } from './chosen-moment.ts';
-import { reachedByDamaged, shownOfDamaged } from './damaged-data.ts';
+import { damagedDataRevision, lastDamagedRevision } from './damaged-data.ts';
 import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
 import { latestLineage } from './latest-lineage.ts';
 import { backupSource, preflightRestore } from './preflight.ts';
@@ -34,7 +34,7 @@ import {
 } from './preview.ts';
 import { type RestoreMode, refused, restoreModeOf } from './refusals.ts';
 
-interface Found extends Omit<PreviewParts, 'nowMs'> {
+interface RestoreTarget extends Omit<PreviewParts, 'nowMs'> {
   readonly mode: RestoreMode;
   /** The snapshot, including the changes to replay. */
   readonly entry: SnapshotEntry;
@@ -55,29 +55,29 @@ export async function run(invocation: Invocation): Promise<number> {
     if (isOn('call-off', invocation)) return callOff(invocation, session);
     const found = await find(invocation, session);
     const { report, entry } = found;
-    const { order, leftBehind } = planOrder(found, Date.now(), invocation);
+    const { order, leftBehind } = planRequest(found, Date.now(), invocation);
     const { lineage } = order;
     await preflightRestore({ order, report, source: found.source }, invocation, session);
     if (isOn('dry-run', invocation)) return 0;
     if (needsLineageConfirmation(found) && lineage !== null) {
       await confirmLineage(order.successor ?? lineage, pinnedTo(entry.id, invocation), session);
     }
-    await carryOut({ order, leftBehind }, invocation, session);
+    await executeRestore({ order, leftBehind }, invocation, session);
     return 0;
   });
 }
 
 /** Prints the preview, and returns the request for the node. Throws `E2D_RESTORE_REFUSED`. */
-export function planOrder(found: Found, nowMs: number, { terminal }: Invocation) {
+export function planRequest(found: RestoreTarget, nowMs: number, { terminal }: Invocation) {
   const { report, mode, entry } = found;
   const view = { ...found, nowMs };
   terminal.out(previews[mode](view));
   const lineage = report.cluster.lineage ?? lineageOf(entry);
-  const order = { kind: mode, snapshotId: entry.id, lineage, ...rebuildTerms(found) };
-  const held = mode === 'approve' ? peerDataBlocker(report) : null;
-  if (held !== null) {
+  const order = { kind: mode, snapshotId: entry.id, lineage, ...rebuildFields(found) };
+  const blocker = mode === 'approve' ? peerDataBlocker(report) : null;
+  if (blocker !== null) {
     throw refused(
-      `Cannot restore a snapshot now: ${held}.`,
+      `Cannot restore a snapshot now: ${blocker}.`,
       'Nothing was changed. Bring that cluster back. If too few members are left, run ' +
         '"e2d recover" on one of them.',
     );
@@ -86,27 +86,27 @@ export function planOrder(found: Found, nowMs: number, { terminal }: Invocation)
 }
 
 /** S15: a rebuild request names everything that it discards, as in `e2d recover`. */
-function rebuildTerms({
+function rebuildFields({
   mode,
   report,
   latest,
-}: Found): Pick<OperatorRestoreRequest, 'successor' | 'ownRevision'> {
+}: RestoreTarget): Pick<OperatorRestoreRequest, 'successor' | 'ownRevision'> {
   if (mode !== 'rebuild') return {};
   const isSuperseded = latest !== null && latest !== report.cluster.lineage;
-  return { ...shownOfDamaged(report), ...(isSuperseded && { successor: latest }) };
+  return { ...damagedDataRevision(report), ...(isSuperseded && { successor: latest }) };
 }
 
 /**
  * Checks whether the operator must confirm discarding a lineage: for a rollback, or if an
  * unreachable machine may still have data (S2), whatever the node is waiting for.
  */
-function needsLineageConfirmation({ mode, report, entry }: Found): boolean {
-  const isAsked = mode !== 'approve' || ['S2', 'S29'].includes(report.waitingFor?.rule ?? '');
-  return isAsked || unreachableVoters(report, entry).length > 0;
+function needsLineageConfirmation({ mode, report, entry }: RestoreTarget): boolean {
+  const isRequired = mode !== 'approve' || ['S2', 'S29'].includes(report.waitingFor?.rule ?? '');
+  return isRequired || unreachableVoters(report, entry).length > 0;
 }
 
 /** Queries the node first, because the backup store is not needed if the node cannot restore. */
-async function find(invocation: Invocation, session: Session): Promise<Found> {
+async function find(invocation: Invocation, session: Session): Promise<RestoreTarget> {
   const node = await nodeOf(invocation, session);
   const { signal } = session;
   const timeoutMs = Number(ownFlag('timeout', invocation));
@@ -118,22 +118,22 @@ async function find(invocation: Invocation, session: Session): Promise<Found> {
   return withStore(session, invocation, findIn, report);
 }
 
-interface Asked extends Pick<Found, 'report' | 'mode'> {
+interface NodeState extends Pick<RestoreTarget, 'report' | 'mode'> {
   readonly askPosition: () => Promise<LogPosition | null>;
 }
 
 /** Plans the restore that the command names. Throws the planner's refusal. */
 export async function findInBackup(
   backup: BackupReader,
-  { report, mode, askPosition }: Asked,
+  { report, mode, askPosition }: NodeState,
   invocation: Invocation,
-): Promise<Found> {
+): Promise<RestoreTarget> {
   const { lineage } = report.cluster;
-  const seeker = seekerFor(lineage, backup);
+  const seeker = restoreTargetFor(lineage, backup);
   const query = { request: requestOf(invocation, backup), seeker };
-  const { plan, shown, ...changes } = await followPlan(backup, query, async (tried) => ({
+  const { plan, shown, ...changes } = await runWithPlan(backup, query, async (tried) => ({
     plan: tried,
-    ...(await shownPlan(tried, backup)),
+    ...(await previewPlan(tried, backup)),
   }));
   printWarnings(plan.warnings, invocation);
   if (mode !== 'goBack') await warnOfLaterChanges(plan, backup, invocation);
@@ -142,11 +142,11 @@ export async function findInBackup(
   const { entries } = listing;
   // The preview says what the restore discards, so it needs the end of the log.
   if (entry.kind === 'e2d') await backup.logOf(entry);
-  const storedUpTo = newestListed(lineageOf(entry) ?? '', backup);
+  const storedUpTo = newestListedRevision(lineageOf(entry) ?? '', backup);
   const position = mode === 'goBack' ? await askPosition() : null;
   const inStore = Math.max(revisionReached(listing, lineageOf(entry) ?? ''), storedUpTo);
-  const reached = Math.max(inStore, reachedByDamaged(report));
-  const isOfPast = isBefore(entry, entries, lineage);
+  const reached = Math.max(inStore, lastDamagedRevision(report));
+  const isOfPast = isAncestorSnapshot(entry, entries, lineage);
   const undoesRestore = wasReplaced(entry, entries, lineage);
   const past = {
     isOfPast,
@@ -158,7 +158,7 @@ export async function findInBackup(
 }
 
 /** Checks whether `lineage` descends from this snapshot or a later one. */
-function isBefore(
+function isAncestorSnapshot(
   entry: SnapshotEntry,
   entries: readonly SnapshotEntry[],
   lineage: string | null,

@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { mayPassAfterStart } from '../../../machines/restore-requests/refuse-request.ts';
+import { isTransientAfterStart } from '../../../machines/restore-requests/refuse-request.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 
-const settledWithinMs = 20_000;
-const askEveryMs = 250;
+const settleTimeoutMs = 20_000;
+const pollIntervalMs = 250;
 
 /**
  * Returns why the node would refuse a request, or null. A cluster serves before gossip shows that
@@ -16,12 +16,12 @@ export async function settledRestoreBlocker(
   { tell, signal }: { readonly tell: (text: string) => void; readonly signal: AbortSignal },
 ): Promise<string | null> {
   const present = 1 + peers.filter(({ liveness }) => liveness === 'alive').length;
-  const endMs = systemClock.nowMs() + (present < cluster.requiredSize ? 0 : settledWithinMs);
+  const endMs = systemClock.nowMs() + (present < cluster.requiredSize ? 0 : settleTimeoutMs);
   for (let isFirst = true; ; isFirst = false) {
-    const obstacle = await ask();
-    if (obstacle === null || !mayPassAfterStart(obstacle)) return obstacle;
-    if (systemClock.nowMs() >= endMs) return obstacle;
-    if (isFirst) tell(`Waiting up to ${settledWithinMs / 1_000} s for all nodes to be ready.\n`);
-    await pause(askEveryMs, undefined, { signal });
+    const blocker = await ask();
+    if (blocker === null || !isTransientAfterStart(blocker)) return blocker;
+    if (systemClock.nowMs() >= endMs) return blocker;
+    if (isFirst) tell(`Waiting up to ${settleTimeoutMs / 1_000} s for all nodes to be ready.\n`);
+    await pause(pollIntervalMs, undefined, { signal });
   }
 }

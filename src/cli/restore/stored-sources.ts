@@ -8,15 +8,19 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
 import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
-import { errorOf, nameOfPoint, requestNamed } from '../../backup/snapshots/follow-plan.ts';
+import {
+  nameOfPoint,
+  parseRestoreRequest,
+  refusalToError,
+} from '../../backup/snapshots/follow-plan.ts';
 import { deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { readBackup, seekerFor } from '../snapshot/past.ts';
+import { readBackup, restoreTargetFor } from '../snapshot/past.ts';
 import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
-import { newestListed, shownPlan, warnOfLaterChanges } from './chosen-moment.ts';
+import { newestListedRevision, previewPlan, warnOfLaterChanges } from './chosen-moment.ts';
 import { type LatestLineage, latestLineage } from './latest-lineage.ts';
 import { backupSource } from './preflight.ts';
 
@@ -55,23 +59,23 @@ const storeTimeoutMs = 30_000;
  * surviving members are shown.
  */
 export async function storedSources(
-  sought: SourceSearch,
+  search: SourceSearch,
   invocation: Invocation,
   session: Session,
   report?: StatusReport,
 ): Promise<StoredSources> {
-  const nothing = (problem: string) => withoutStore(problem, sought);
+  const nothing = (problem: string) => withoutStore(problem, search);
   const url = session.values['snapshot-backup-url'] ?? report?.snapshots?.storeUrl;
   if (!url) return nothing('--snapshot-backup-url is not set');
-  const answersInTime = deadline(storeTimeoutMs, session.signal);
-  const bounded = { ...session, signal: answersInTime };
+  const storeDeadline = deadline(storeTimeoutMs, session.signal);
+  const bounded = { ...session, signal: storeDeadline };
   try {
     const read = async (opened: StoreSession) =>
-      plannedSources(await readBackup(opened, invocation), sought, invocation);
+      plannedSources(await readBackup(opened, invocation), search, invocation);
     return await withStore(bounded, invocation, read, report);
   } catch (problem) {
     session.signal.throwIfAborted();
-    if (answersInTime.aborted)
+    if (storeDeadline.aborted)
       return nothing(`it did not respond within ${storeTimeoutMs / 1000} s`);
     if (!(problem instanceof E2dError) || problem.exit === 2) throw problem;
     return nothing(problem.message);
@@ -81,24 +85,26 @@ export async function storedSources(
 /** Shows the snapshot of `latest` with its changes, and plans what `--source` names. */
 export async function plannedSources(
   backup: BackupReader,
-  sought: SourceSearch,
+  search: SourceSearch,
   invocation: Invocation,
 ): Promise<StoredSources> {
-  const { lineage } = latestLineage(sought.cluster, backup.listing.entries);
-  const seeker = seekerFor(lineage, backup);
-  const planOf = (name: string) => backup.plan(requestNamed(name, backup.listing.entries), seeker);
+  const { lineage } = latestLineage(search.cluster, backup.listing.entries);
+  const seeker = restoreTargetFor(lineage, backup);
+  const planOf = (name: string) =>
+    backup.plan(parseRestoreRequest(name, backup.listing.entries), seeker);
   const latest = await planOf('latest');
   const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
   const best = nearest === undefined ? latest : await planOf(nameOfPoint(nearest));
-  const refusal = latest.kind === 'refusal' && nearest ? errorOf(latest, asSource) : undefined;
+  const refusal =
+    latest.kind === 'refusal' && nearest ? refusalToError(latest, asSource) : undefined;
   if (refusal !== undefined) printWarnings([refusal.message], invocation);
-  const { shown } = best.kind === 'plan' ? await shownPlan(best, backup) : { shown: null };
+  const { shown } = best.kind === 'plan' ? await previewPlan(best, backup) : { shown: null };
   const { listing } = backup;
   const { keyIds } = backup.requester(seeker);
   const sourcesWith = (plan: RestorePlan | Refusal, entry: SnapshotEntry | null) => {
     const isBase = ({ id }: SnapshotEntry) => plan.kind === 'plan' && id === plan.entry.id;
     const entries = listing.entries.map((one) => (isBase(one) ? (entry ?? one) : one));
-    const sources = sourcesOf({ ...listing, entries }, sought, keyIds);
+    const sources = sourcesOf({ ...listing, entries }, search, keyIds);
     const sourceOf = (id: string) =>
       plan.kind === 'plan' && id === entry?.id
         ? backupSource(entry, plan.legs)
@@ -106,20 +112,23 @@ export async function plannedSources(
     return { ...sources, sourceOf };
   };
   const sources = sourcesWith(best, shown);
-  const reached = Math.max(sources.reached, refusal ? newestListed(lineage ?? '', backup) : 0);
+  const reached = Math.max(
+    sources.reached,
+    refusal ? newestListedRevision(lineage ?? '', backup) : 0,
+  );
   const named = ownFlag('source', invocation);
   if (typeof named !== 'string' || named === 'this-node')
     return { ...sources, reached, ...(refusal && { refusal }) };
   const plan = named === 'latest' ? latest : await planOf(named);
   if (plan.kind === 'refusal') {
     const find = () => {
-      throw errorOf(plan, asSource);
+      throw refusalToError(plan, asSource);
     };
     return { ...sources, reached, find };
   }
   printWarnings(plan.warnings, invocation);
   await warnOfLaterChanges(plan, backup, invocation);
-  const { shown: chosen } = await shownPlan(plan, backup);
+  const { shown: chosen } = await previewPlan(plan, backup);
   const { find, sourceOf } = sourcesWith(plan, chosen);
   return { ...sources, reached, find: () => find(chosen.id), sourceOf };
 }
@@ -147,7 +156,9 @@ export function sourcesOf(
   const latest = latestLineage(cluster, entries);
   const lineage = latest.lineage ?? '';
   // A lineage without its own snapshots falls back to those of its parent.
-  const stored = entries.some((one) => isOf(lineage, one)) ? lineage : (parentLineage ?? lineage);
+  const stored = entries.some((one) => isInLineage(lineage, one))
+    ? lineage
+    : (parentLineage ?? lineage);
   const passedOver = new Map(
     etcdVersion === null
       ? []
@@ -156,12 +167,12 @@ export function sourcesOf(
         ),
   );
   const source = (entry: SnapshotEntry): StoredSource => ({
-    ...known(entry),
+    ...recordedFacts(entry),
     id: entry.id,
     ageMs: Math.max(0, nowMs - Date.parse(entry.takenAt)),
     storedBytes: entry.storedBytes,
     // An operator may choose a snapshot of another lineage. The output shows its lineage.
-    obstacle: isOf(stored, entry) ? (passedOver.get(entry.id) ?? null) : null,
+    obstacle: isInLineage(stored, entry) ? (passedOver.get(entry.id) ?? null) : null,
   });
   return {
     snapshots: entries.map(source),
@@ -173,7 +184,7 @@ export function sourcesOf(
   };
 }
 
-function known(
+function recordedFacts(
   entry: SnapshotEntry,
 ): Pick<StoredSource, 'lineage' | 'revision' | 'raftTerm' | 'raftIndex' | 'ordinal' | 'proof'> {
   if (entry.kind !== 'e2d') {
@@ -184,6 +195,6 @@ function known(
   return { lineage, revision, raftTerm, raftIndex, ordinal, proof: entry.proof?.outcome ?? 'none' };
 }
 
-function isOf(lineage: string, entry: SnapshotEntry): boolean {
+function isInLineage(lineage: string, entry: SnapshotEntry): boolean {
   return entry.kind === 'e2d' && entry.record.lineage === lineage;
 }

@@ -11,19 +11,19 @@ import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 export function survivorsIn(report: StatusReport): readonly Candidate[] {
   const { node, etcd, cluster, peers, members } = report;
   const own = { ...etcd, name: node.name, clusterId: cluster.id, ...reportOfCheck(etcd.check) };
-  const heard = [
+  const fromGossip = [
     survivorOf(own, true),
-    ...peers.filter(mayLive).map((one) => survivorOf(one, false)),
+    ...peers.filter(mayBeAlive).map((one) => survivorOf(one, false)),
   ].map((survivor) => ({ ...survivor, isHeard: true }));
-  const unheard = members.flatMap(({ name, clientUrl }) => {
-    if (clientUrl === null || heard.some((one) => one.clientUrl === clientUrl)) return [];
+  const withoutE2d = members.flatMap(({ name, clientUrl }) => {
+    if (clientUrl === null || fromGossip.some((one) => one.clientUrl === clientUrl)) return [];
     const known = { clusterId: cluster.id, hasData: true, isHeard: false };
     return [{ name, isOwn: false, clientUrl, ...known, status: null, problem: null }];
   });
-  return [...heard, ...unheard];
+  return [...fromGossip, ...withoutE2d];
 }
 
-function mayLive({ liveness }: StatusReport['peers'][number]): boolean {
+function mayBeAlive({ liveness }: StatusReport['peers'][number]): boolean {
   return liveness === 'alive' || liveness === 'suspect';
 }
 
@@ -52,13 +52,13 @@ export async function askSurvivors(
     readonly timeoutMs: number;
   },
 ): Promise<readonly Survivor[]> {
-  const asked = await Promise.all(
+  const results = await Promise.all(
     candidates.map(async ({ isHeard, ...candidate }): Promise<Survivor | null> => {
       if (candidate.damage !== undefined) return candidate;
       const { status: atRest } = candidate;
       try {
-        const told = await pool.at(candidate.clientUrl).status({ signal, timeoutMs });
-        const { clusterId, raftTerm, raftAppliedIndex, revision, dbSizeBytes } = told;
+        const etcdStatus = await pool.at(candidate.clientUrl).status({ signal, timeoutMs });
+        const { clusterId, raftTerm, raftAppliedIndex, revision, dbSizeBytes } = etcdStatus;
         const status = {
           clusterId,
           raftTerm,
@@ -66,21 +66,21 @@ export async function askSurvivors(
           revision,
           dbSizeBytes,
           isAtRest: false,
-          isLearner: told.learner,
+          isLearner: etcdStatus.learner,
         };
         return { ...candidate, status, problem: null };
       } catch (problem) {
         signal.throwIfAborted();
         if (!isHeard) return null;
         const inFiles = candidate.isOwn ? await readOwn() : null;
-        const status = inFiles === null ? atRest : withFiles(atRest, inFiles);
+        const status = inFiles === null ? atRest : mergeFileStatus(atRest, inFiles);
         if (status !== null) return { ...candidate, status, problem: null };
         const why = candidate.hasData ? `no response (${textOf(problem)})` : 'it has no data';
         return { ...candidate, status: null, problem: why };
       }
     }),
   );
-  return asked.filter((one) => one !== null);
+  return results.filter((one) => one !== null);
 }
 
 /**
@@ -88,7 +88,7 @@ export async function askSurvivors(
  * counted pending writes that etcd may since have applied without a new revision, and it refuses a
  * request that was confirmed for a lower revision.
  */
-function withFiles(atRest: SurvivorStatus | null, inFiles: SurvivorStatus): SurvivorStatus {
+function mergeFileStatus(atRest: SurvivorStatus | null, inFiles: SurvivorStatus): SurvivorStatus {
   const revision = Math.max(atRest?.revision ?? 0, inFiles.revision ?? 0) || null;
   return { ...atRest, ...inFiles, revision };
 }

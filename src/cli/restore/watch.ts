@@ -2,9 +2,9 @@ import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { InspectedStep, InspectReport } from '../../../machines/inspect-report.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { enteredStates, leavesOf } from '../../../machines/state-path.ts';
-import { stepsIn } from '../../backup/reports/restore-steps.ts';
+import { describeRestoreSteps } from '../../backup/reports/restore-steps.ts';
 
-export interface Watched {
+export interface WatchedRequest {
   readonly kind: OperatorRestoreRequest['kind'];
   /** True if the source is this node's data instead of a backup. */
   readonly isFromOwnData?: boolean;
@@ -50,15 +50,15 @@ const operatorStates = /awaitingOperator|awaitingDisk|etcd\.obstructed|faltering
 
 /** Follows a restore through a node's reports. Pass every report to `note`, in order. */
 export class RestoreWatch {
-  readonly #watched: Watched;
+  readonly #request: WatchedRequest;
   #seq: number;
   #pid: number;
-  #hasBegun = false;
+  #hasStarted = false;
   /** True once a different e2d process answers. It has dropped the request. */
   #isRestarted = false;
   /** True after the step in which the node accepted the request. */
-  #isTaken = false;
-  #fault: string | null = null;
+  #isAccepted = false;
+  #lastError: string | null = null;
   /** The first nodes seen in a cluster that others rebuilt. Nodes that join later do not count. */
   #rebuilders: readonly string[] = [];
   /** The cluster that the request targets. */
@@ -67,15 +67,15 @@ export class RestoreWatch {
   /** The last progress line. Prevents repeats when a state is entered more than once. */
   #step: string | null = null;
 
-  constructor(watched: Watched) {
-    this.#watched = watched;
-    this.#seq = watched.afterSeq;
-    this.#pid = watched.pid;
-    this.#wait = watched.wait ?? null;
+  constructor(watchedRequest: WatchedRequest) {
+    this.#request = watchedRequest;
+    this.#seq = watchedRequest.afterSeq;
+    this.#pid = watchedRequest.pid;
+    this.#wait = watchedRequest.wait ?? null;
   }
 
   get kind(): OperatorRestoreRequest['kind'] {
-    return this.#watched.kind;
+    return this.#request.kind;
   }
 
   /** The number of the last step seen. The next report needs only later steps. */
@@ -86,16 +86,16 @@ export class RestoreWatch {
   note(report: InspectReport): RestoreWatchUpdate {
     this.#noteProcess(report);
     this.#clusterId ??= report.cluster.id;
-    const news = report.recent.filter(({ seq }) => seq > this.#seq);
+    const newSteps = report.recent.filter(({ seq }) => seq > this.#seq);
     // Only the first request is this command's. A later one replaces or cancels it.
-    const taking = this.#isTaken ? undefined : news.find(isOrder);
-    this.#seq = news.at(-1)?.seq ?? this.#seq;
-    const lines = news.flatMap((step) => this.#noteStep(step));
-    if (this.#hasBegun && this.#rebuilders.length === 0) {
+    const acceptingStep = this.#isAccepted ? undefined : newSteps.find(isRestoreRequest);
+    this.#seq = newSteps.at(-1)?.seq ?? this.#seq;
+    const lines = newSteps.flatMap((step) => this.#noteStep(step));
+    if (this.#hasStarted && this.#rebuilders.length === 0) {
       this.#rebuilders = rebuilders(report, this.#clusterId);
     }
-    const isIgnored = taking !== undefined && this.#isIgnored(taking);
-    const verdict = isIgnored ? ignored(taking) : this.#verdictOf(report);
+    const isIgnored = acceptingStep !== undefined && this.#isIgnored(acceptingStep);
+    const verdict = isIgnored ? ignoredVerdict(acceptingStep) : this.#verdictOf(report);
     return { lines: [...lines, ...this.#waitLines(report)], verdict };
   }
 
@@ -109,23 +109,23 @@ export class RestoreWatch {
 
   #noteStep(step: InspectedStep): readonly string[] {
     const { event, from, to, summary } = step;
-    if (isRestoring(to)) this.#hasBegun = true;
-    const own = this.#watched.isFromOwnData ? ownDataSteps : {};
+    if (isRestoring(to)) this.#hasStarted = true;
+    const own = this.#request.isFromOwnData ? ownDataSteps : {};
     const lines = enteredStates(from, to)
-      .flatMap((state) => own[state] ?? stepsIn([state]))
+      .flatMap((state) => own[state] ?? describeRestoreSteps([state]))
       .filter((line) => line !== this.#step);
     this.#step = lines.at(-1) ?? this.#step;
     const withdrawal = step.effects.find(({ id }) => id === 'withdrawProposal')?.reason;
-    if (withdrawal) this.#fault = withdrawal.sentence.replace(/^.*? cannot be restored: /, '');
-    if (isOrder(step)) {
-      const isAnother = this.#isTaken || step.times > 1;
-      this.#isTaken = true;
-      return isAnother ? [replaced, ...lines] : lines;
+    if (withdrawal) this.#lastError = withdrawal.sentence.replace(/^.*? cannot be restored: /, '');
+    if (isRestoreRequest(step)) {
+      const isAnother = this.#isAccepted || step.times > 1;
+      this.#isAccepted = true;
+      return isAnother ? [replacedMessage, ...lines] : lines;
     }
     if (!event.startsWith('xstate.error.actor.')) return lines;
     // Drop the statechart actor's name from a summary like "chooseSnapshot failed: no answer".
-    this.#fault = summary.replace(/^\S+ failed: /, '').replace(/\.$/, '');
-    return [`A step failed: ${this.#fault}.`, ...lines];
+    this.#lastError = summary.replace(/^\S+ failed: /, '').replace(/\.$/, '');
+    return [`A step failed: ${this.#lastError}.`, ...lines];
   }
 
   /** Returns a line if the node is now waiting for something different. */
@@ -138,12 +138,12 @@ export class RestoreWatch {
 
   /** Checks whether the node ignored the request because its state did not allow it after all. */
   #isIgnored({ to }: InspectedStep): boolean {
-    return this.#watched.kind !== 'approve' && !isRestoring(to);
+    return this.#request.kind !== 'approve' && !isRestoring(to);
   }
 
   #verdictOf(report: InspectReport): Verdict {
     const { node, cluster, quorum } = report;
-    const { kind, lineage } = this.#watched;
+    const { kind, lineage } = this.#request;
     const isSettled = leavesOf(node.state).includes('active.running.standing.voting');
     const isNew = cluster.lineage !== null && cluster.lineage !== lineage;
     if (isNew && cluster.lineage !== null && isSettled && quorum.state === 'held') {
@@ -152,13 +152,13 @@ export class RestoreWatch {
         : { kind: 'done', lineage: cluster.lineage };
     }
     if (node.state === 'failed' || node.state === 'stopped') {
-      const sentence = `e2d has exited (${this.#fault ?? node.state})`;
-      return { kind: this.#hasBegun ? 'unsure' : 'failed', sentence };
+      const sentence = `e2d has exited (${this.#lastError ?? node.state})`;
+      return { kind: this.#hasStarted ? 'unsure' : 'failed', sentence };
     }
-    const stuck = this.#stuck(report);
+    const stuck = this.#blockedVerdict(report);
     if (stuck !== null) return stuck;
     // A cluster that lost its data retries the restore automatically, so keep waiting.
-    if (kind === 'approve' || !this.#hasBegun || isNew) return goesOn;
+    if (kind === 'approve' || !this.#hasStarted || isNew) return goesOn;
     const isBack =
       node.path !== 'restore-from-snapshot' &&
       leavesOf(node.state).some((leaf) => leaf.startsWith('active.running.')) &&
@@ -167,28 +167,30 @@ export class RestoreWatch {
     if (kind === 'rebuild' && this.#rebuilders.length > 0) {
       return { kind: 'overtaken', by: this.#rebuilders };
     }
-    if (kind === 'goBack' && this.#isRestarted && !allRunAsBefore(report)) {
+    if (kind === 'goBack' && this.#isRestarted && !allServeOldCluster(report)) {
       const sentence =
         `${node.name} is running the old cluster again, but not all other nodes confirm that ` +
         'they are';
       return { kind: 'unsure', sentence };
     }
-    return { kind: 'failed', sentence: this.#fault ?? 'the request was cancelled' };
+    return { kind: 'failed', sentence: this.#lastError ?? 'the request was cancelled' };
   }
 
   /** Ends the watch if the node has stopped working on the request, and waits for an operator. */
-  #stuck({ node, cluster, decision, waitingFor }: InspectReport): Verdict | null {
-    if (!this.#isTaken || this.#rebuilders.length > 0) return null;
-    const { kind, lineage } = this.#watched;
+  #blockedVerdict({ node, cluster, decision, waitingFor }: InspectReport): Verdict | null {
+    if (!this.#isAccepted || this.#rebuilders.length > 0) return null;
+    const { kind, lineage } = this.#request;
     // A node with unusable data does not go back to running etcd when its rebuild fails.
     const waitsAgain = node.state.startsWith('active.deciding.') && decision?.kind !== 'act';
     const isDropped = kind === 'rebuild' && cluster.lineage === lineage && decision?.rule !== 'S1';
-    if (waitsAgain && isDropped && decision !== null && this.#fault !== null) {
-      return { kind: 'failed', sentence: this.#fault };
+    if (waitsAgain && isDropped && decision !== null && this.#lastError !== null) {
+      return { kind: 'failed', sentence: this.#lastError };
     }
     if (!waitingFor?.command || !operatorStates.test(node.state)) return null;
     const cause =
-      this.#fault === null || waitingFor.sentence.includes(this.#fault) ? '' : `${this.#fault}; `;
+      this.#lastError === null || waitingFor.sentence.includes(this.#lastError)
+        ? ''
+        : `${this.#lastError}; `;
     return { kind: 'blocked', sentence: cause + waitingFor.sentence, command: waitingFor.command };
   }
 }
@@ -197,7 +199,7 @@ export class RestoreWatch {
  * Checks whether every node still serves the old cluster. The other nodes complete a committed
  * rollback even if the node that accepted the request has dropped it since.
  */
-function allRunAsBefore({ peers, cluster }: InspectReport): boolean {
+function allServeOldCluster({ peers, cluster }: InspectReport): boolean {
   const others = peers.filter((peer) => runsWithQuorum(peer) && peer.clusterId === cluster.id);
   return 1 + others.length >= cluster.requiredSize;
 }
@@ -218,9 +220,9 @@ function hasJoined({ path }: InspectReport['node']): boolean {
   return path === 'join' || path === 'remove-dead-then-rejoin';
 }
 
-const replaced = 'This node received another restore request, which replaces this one.';
+const replacedMessage = 'This node received another restore request, which replaces this one.';
 
-function isOrder({ event }: InspectedStep): boolean {
+function isRestoreRequest({ event }: InspectedStep): boolean {
   return event === 'operator.restore.requested';
 }
 
@@ -228,7 +230,7 @@ function isRestoring(state: string): boolean {
   return state.includes('restoringFromSnapshot');
 }
 
-function ignored({ to }: InspectedStep): Verdict {
+function ignoredVerdict({ to }: InspectedStep): Verdict {
   return {
     kind: 'failed',
     sentence: `the node could not accept the request in its current state (${to})`,

@@ -1,5 +1,5 @@
 import { checkStore, type StoreReport } from '../../backup/store/check-store.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
@@ -36,5 +36,5 @@ function render({ place, result, checks, leftBehind }: StoreReport): string {
   if (directory !== undefined) {
     lines.push('', `Could not delete the test objects in ${directory}/. e2d ignores them.`);
   }
-  return lines.map((line) => harmless(line)).join('\n');
+  return lines.map((line) => sanitize(line)).join('\n');
 }

@@ -7,7 +7,7 @@ import { findOption, type OptionName, type OptionValues } from '../../config/opt
 import { snapshotConfigOf } from '../../config/snapshot-config.ts';
 import { type StoreReport, sdkEndpointOf } from '../../config/store-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { askStore } from '../client/ask-store.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
@@ -40,7 +40,7 @@ export async function chooseStore(
   const isFlag = (name: OptionName) => invocation.flags.given.some(({ option }) => option === name);
   const isSameService = !namesOtherService(session, node);
   const missing = isSameService ? node.withheld.filter((name) => !isGiven(name, session)) : [];
-  if (missing.includes('--s3-endpoint')) throw secretEndpoint();
+  if (missing.includes('--s3-endpoint')) throw secretEndpointError();
   const nodeKey = inheritsEncryption(values, invocation) ? node.encryptionKeyFile : null;
   const merged: OptionValues = {
     ...values,
@@ -63,7 +63,7 @@ export function explainMissing(problem: unknown, missing: readonly string[]): un
   if (missing.length === 0 || !(problem instanceof E2dError)) return problem;
   const lacksAccount = problem.code === 'E2D_BAD_CONFIG' && problem.remedy?.includes('AZURE_');
   if (!codes.includes(problem.code) && !lacksAccount) return problem;
-  const names = harmless(missing.join(', '));
+  const names = sanitize(missing.join(', '));
   return new E2dError(`${problem.message} The node uses ${names}, which this command lacks.`, {
     code: problem.code,
     remedy:
@@ -95,12 +95,12 @@ function namesOtherStore(session: Session, node: StoreReport): boolean {
   const { values, environment } = session;
   const url = values['snapshot-backup-url'];
   if (url === undefined) return false;
-  const placeOf = (text: string) => {
+  const locationOf = (text: string) => {
     const location = parseStoreUrl(text);
     return location.kind === 'file' ? resolve(environment.cwd, location.path) : location.place;
   };
   try {
-    return placeOf(url) !== placeOf(node.url) || namesOtherService(session, node);
+    return locationOf(url) !== locationOf(node.url) || namesOtherService(session, node);
   } catch {
     // The check of the command's own options reports an invalid URL.
     return true;
@@ -153,7 +153,7 @@ async function readable(files: readonly SnapshotKeyFile[]): Promise<readonly Sna
   return files.filter((_, index) => checks[index]?.status === 'fulfilled');
 }
 
-function secretEndpoint(): E2dError {
+function secretEndpointError(): E2dError {
   return new E2dError(
     'The node does not share its S3 endpoint, because the URL contains a secret.',
     {

@@ -2,17 +2,17 @@ import { directory, file, integer, matching, text, toggle } from '../../config/k
 import { option } from '../../config/option.ts';
 import type { Argument, Command } from '../command.ts';
 import {
+  decryptionKeyFlags,
   etcdBinaries,
   json,
   nodeSelectionFlags,
   ownEtcd,
   pick,
-  readingKeys,
   reword,
   store,
   tls,
 } from '../common-flags.ts';
-import { moment, momentFlags, time } from './moment-flags.ts';
+import { pointInTime, pointInTimeFlags, time } from './moment-flags.ts';
 
 const retention = pick(
   'Retention',
@@ -69,7 +69,7 @@ export const snapshotCommands: readonly Command[] = [
         'snapshot-encryption':
           'encrypt the snapshot; requires --ca-key or --snapshot-encryption-key-file',
       }),
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...retention,
       ...ownEtcd,
       ...nodeSelectionFlags,
@@ -92,7 +92,7 @@ export const snapshotCommands: readonly Command[] = [
         help: 'list the ranges of time and revisions that can be restored',
       }),
       ...store,
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...nodeSelectionFlags,
       json,
     },
@@ -109,7 +109,7 @@ export const snapshotCommands: readonly Command[] = [
     summary: "show a snapshot's details, and whether a restore would choose it",
     flags: {
       ...store,
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...localEtcd,
       ...nodeSelectionFlags,
       json,
@@ -126,9 +126,9 @@ export const snapshotCommands: readonly Command[] = [
       'as-stored': option(toggle, {
         help: 'download the stored bytes without decompressing or decrypting them',
       }),
-      ...momentFlags,
+      ...pointInTimeFlags,
       ...store,
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...etcdBinaries,
       ...nodeSelectionFlags,
       json,
@@ -157,7 +157,7 @@ export const snapshotCommands: readonly Command[] = [
       }),
       lineage,
       ...store,
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...nodeSelectionFlags,
       json,
     },
@@ -172,7 +172,7 @@ export const snapshotCommands: readonly Command[] = [
   {
     words: ['snapshot', 'diff'],
     summary: 'list the keys that differ between two points in time in the backup store',
-    flags: { lineage, ...store, ...readingKeys, ...nodeSelectionFlags, json },
+    flags: { lineage, ...store, ...decryptionKeyFlags, ...nodeSelectionFlags, json },
     argument: { name: 'POINT POINT', count: 2 },
     examples: [
       { does: 'Compare two revisions', line: 'e2d snapshot diff 120345 120400' },
@@ -184,7 +184,7 @@ export const snapshotCommands: readonly Command[] = [
     words: ['snapshot', 'get-key'],
     summary: 'read one key from the backup store, without a cluster restore',
     flags: {
-      at: option(moment, {
+      at: option(pointInTime, {
         help: 'point in time to read: a revision, a timestamp, or an age such as 10m',
         defaultNote: "the key's last value, even if it was deleted",
       }),
@@ -192,7 +192,7 @@ export const snapshotCommands: readonly Command[] = [
       put: option(toggle, { help: 'write the key to the running cluster, unless it exists there' }),
       lineage,
       ...store,
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...ownEtcd,
       ...nodeSelectionFlags,
     },
@@ -220,7 +220,7 @@ export const snapshotCommands: readonly Command[] = [
         defaultNote: "the system's temporary directory",
       }),
       ...store,
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...etcdBinaries,
       ...nodeSelectionFlags,
       json,
@@ -308,12 +308,12 @@ export const snapshotCommands: readonly Command[] = [
       yes: option(toggle, {
         help: 'skip the confirmation; requires --lineage if other members may have newer data',
       }),
-      ...momentFlags,
+      ...pointInTimeFlags,
       ...pick('Node', 'name', 'host', 'client-addr', 'peer-addr'),
       ...tls,
       ...pick('Cluster', 'required-cluster-size', 'bootstrap-addrs'),
       ...store,
-      ...readingKeys,
+      ...decryptionKeyFlags,
       ...etcdBinaries,
       ...nodeSelectionFlags,
       json,

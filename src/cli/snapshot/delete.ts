@@ -1,8 +1,8 @@
 import { checkDeletion } from '../../backup/catalogue/deletion.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
 import { removeSnapshot } from '../../backup/catalogue/prune.ts';
-import { removeChain } from '../../backup/chain/chain-folders.ts';
-import { lineageFolder } from '../../backup/chain/stored-chain.ts';
+import { removeChangeLog } from '../../backup/chain/chain-folders.ts';
+import { lineageDirectory } from '../../backup/chain/stored-chain.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
@@ -46,8 +46,8 @@ export async function run(invocation: Invocation): Promise<number> {
       await removeSnapshot(objects, id, { signal });
       if (entry.kind === 'e2d') {
         // A change log without its snapshot would make the planner refuse `latest`.
-        const prefix = `${lineageFolder(entry.record.lineage)}${id}/`;
-        await removeChain(objects, await objects.list(prefix, { signal }), { signal });
+        const prefix = `${lineageDirectory(entry.record.lineage)}${id}/`;
+        await removeChangeLog(objects, await objects.list(prefix, { signal }), { signal });
       }
       removed.push(id);
       if (!isOn('json', invocation)) terminal.out(`removed ${id}\n`);

@@ -2,22 +2,22 @@ import { isUtf8 } from 'node:buffer';
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { History } from '../../../machines/backup/lived.ts';
-import type { Moment } from '../../../machines/backup/moment.ts';
+import type { PointInTime } from '../../../machines/backup/moment.ts';
 import type { Gap } from '../../../machines/backup/planner/changes.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
-import { followPlan } from '../../backup/snapshots/follow-plan.ts';
-import { inSnapshot } from '../../backup/snapshots/keys-at.ts';
+import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
+import { withSnapshotFile } from '../../backup/snapshots/keys-at.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { formatSize } from '../output/amounts.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import type { GivenTime } from './moment-flags.ts';
-import { momentGiven } from './moment-of.ts';
-import { type Past, queryFor, withBackupHistory } from './past.ts';
+import { toPointInTime } from './moment-of.ts';
+import { type BackupHistory, queryFor, withBackupHistory } from './past.ts';
 import { printWarnings } from './session.ts';
 
 /** Recovers one key from the backup store. Contacts the cluster only to write it, with `--put`. */
@@ -26,84 +26,91 @@ export async function run(invocation: Invocation): Promise<number> {
   const given = ownFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
   const output = ownFlag('output', invocation) as string | undefined;
   return withBackupHistory(invocation, async (session) => {
-    const at = given === undefined ? null : momentGiven(given);
+    const at = given === undefined ? null : toPointInTime(given);
     const key = Buffer.from(name);
     const value = await (at === null
       ? lastValue(key, { ...session, invocation })
       : valueAt(key, at, { ...session, invocation }));
-    if (value === null) throw noKey(name, at);
+    if (value === null) throw keyNotFoundError(name, at);
     const { terminal } = invocation;
     if (output !== undefined) {
       const path = resolve(session.environment.cwd, output);
       await writeValue(path, value);
       terminal.err(
-        `Wrote the value of ${harmless(name)} to ${path} (${formatSize(value.length)}).\n`,
+        `Wrote the value of ${sanitize(name)} to ${path} (${formatSize(value.length)}).\n`,
       );
     } else if (!isOn('put', invocation)) terminal.out(`${textIn(name, value)}\n`);
-    if (isOn('put', invocation)) await putBack(name, value, { ...session, invocation });
+    if (isOn('put', invocation)) await restoreKey(name, value, { ...session, invocation });
     return 0;
   });
 }
 
-type Asking = Past & { readonly invocation: Invocation };
+type KeyQueryContext = BackupHistory & { readonly invocation: Invocation };
 
 /** Returns the value at a point; null if the key did not exist then. */
 function valueAt(
   key: Buffer,
-  at: Moment & { from?: string },
-  past: Asking,
+  at: PointInTime & { from?: string },
+  backupHistory: KeyQueryContext,
 ): Promise<Buffer | null> {
-  return followPlan(past.backup, queryFor(at, past, '--at'), async (plan) => {
-    printWarnings(plan.warnings, past.invocation);
+  return runWithPlan(backupHistory.backup, queryFor(at, backupHistory, '--at'), async (plan) => {
+    printWarnings(plan.warnings, backupHistory.invocation);
     let value: Buffer | null | undefined;
-    for await (const { events } of past.backup.changes(plan.legs)) {
+    for await (const { events } of backupHistory.backup.changes(plan.legs)) {
       for (const event of events.filter((one) => key.equals(one.key))) {
         value = event.kind === 'put' ? Buffer.from(event.value) : null;
       }
     }
     if (value !== undefined) return value;
-    return inSnapshot(plan, past, (file, revision) => readKeyAt(file, { key, revision }));
+    return withSnapshotFile(plan, backupHistory, (file, revision) =>
+      readKeyAt(file, { key, revision }),
+    );
   });
 }
 
 /** Returns the key's last value, even if it is from before the cluster's last restore. */
-async function lastValue(key: Buffer, past: Asking): Promise<Buffer | null> {
+async function lastValue(key: Buffer, backupHistory: KeyQueryContext): Promise<Buffer | null> {
   let gap: Gap | undefined;
-  for (const [place, history] of past.lived.entries()) {
+  for (const [historyIndex, history] of backupHistory.lived.entries()) {
     const from = history.snapshots[0]?.id ?? '';
     let value = await valueAt(
       key,
-      place === 0 ? { kind: 'latest' } : { kind: 'latest', from },
-      past,
+      historyIndex === 0 ? { kind: 'latest' } : { kind: 'latest', from },
+      backupHistory,
     );
     if (value === null) {
-      const { deletion, laterGap } = await lastDeletionOf(key, history, past);
+      const { deletion, laterGap } = await lastDeletionOf(key, history, backupHistory);
       gap ??= laterGap;
       if (deletion === null) continue;
-      value = await valueAt(key, { kind: 'revision', revision: deletion - 1, from }, past);
+      value = await valueAt(key, { kind: 'revision', revision: deletion - 1, from }, backupHistory);
     }
-    const { invocation } = past;
+    const { invocation } = backupHistory;
     if (gap !== undefined) {
-      const doubt =
+      const gapMessage =
         'The key may have had a later value: the change log lacks ' +
         `${revisions(gap.from, gap.to)}.`;
       const remedy = 'Choose a point in time with --at.';
-      if (isOn('put', invocation)) throw new E2dError(doubt, { code: 'E2D_CHAIN_BROKEN', remedy });
-      printWarnings([doubt], invocation);
+      if (isOn('put', invocation))
+        throw new E2dError(gapMessage, { code: 'E2D_CHAIN_BROKEN', remedy });
+      printWarnings([gapMessage], invocation);
     }
     const note =
       `This value is from lineage ${history.lineage}, before the cluster was restored or ` +
       'rolled back.\n';
-    if (place > 0) invocation.terminal.err(note);
+    if (historyIndex > 0) invocation.terminal.err(note);
     return value;
   }
   return null;
 }
 
-async function lastDeletionOf(key: Buffer, history: History, past: Past) {
+async function lastDeletionOf(key: Buffer, history: History, backupHistory: BackupHistory) {
   let deletion: number | null = null;
   let laterGap: Gap | undefined;
-  for await (const step of changesSince({ kind: 'revision', revision: 0 }, history, past)) {
+  for await (const step of changesSince(
+    { kind: 'revision', revision: 0 },
+    history,
+    backupHistory,
+  )) {
     if (step.kind === 'gap') laterGap = step;
     else if (step.change.events.some((one) => one.kind === 'delete' && key.equals(one.key))) {
       [deletion, laterGap] = [step.change.revision, undefined];
@@ -125,14 +132,18 @@ async function writeValue(path: string, value: Buffer): Promise<void> {
 
 function textIn(name: string, value: Buffer): string {
   if (isUtf8(value)) return value.toString();
-  throw new E2dError(`The value of ${harmless(name)} is binary and cannot be printed.`, {
+  throw new E2dError(`The value of ${sanitize(name)} is binary and cannot be printed.`, {
     code: 'E2D_OUTPUT_FILE',
     remedy: 'Save it with --output FILE, or write it to the cluster with --put.',
   });
 }
 
 /** Writes the key only if it does not exist, so that a newer write is not overwritten. */
-async function putBack(name: string, value: Buffer, { invocation, ...session }: Asking) {
+async function restoreKey(
+  name: string,
+  value: Buffer,
+  { invocation, ...session }: KeyQueryContext,
+) {
   const { succeeded, revision } = await withOwnEtcd(invocation, session, (etcd) =>
     etcd.transact(
       {
@@ -144,7 +155,7 @@ async function putBack(name: string, value: Buffer, { invocation, ...session }: 
   );
   if (!succeeded) {
     throw new E2dError(
-      `The key ${harmless(name)} already exists in the cluster, so nothing was written.`,
+      `The key ${sanitize(name)} already exists in the cluster, so nothing was written.`,
       {
         code: 'E2D_KEY_EXISTS',
         remedy:
@@ -152,10 +163,10 @@ async function putBack(name: string, value: Buffer, { invocation, ...session }: 
       },
     );
   }
-  invocation.terminal.err(`Restored the key ${harmless(name)} at revision ${revision}.\n`);
+  invocation.terminal.err(`Restored the key ${sanitize(name)} at revision ${revision}.\n`);
 }
 
-function noKey(name: string, at: Moment | null): E2dError {
+function keyNotFoundError(name: string, at: PointInTime | null): E2dError {
   const when =
     at === null ? 'in the newest snapshot or in the change log' : 'at that point in time';
   const log =
@@ -164,7 +175,7 @@ function noKey(name: string, at: Moment | null): E2dError {
     at?.kind === 'revision'
       ? `If revision ${at.revision} deleted the key, use --at ${at.revision - 1}.`
       : 'The backup can be a few seconds behind the cluster.';
-  return new E2dError(`The key ${harmless(name)} was not found ${when}.`, {
+  return new E2dError(`The key ${sanitize(name)} was not found ${when}.`, {
     code: 'E2D_KEY_UNKNOWN',
     remedy: at?.kind === 'time' ? log : `${hint} ${log}`,
   });

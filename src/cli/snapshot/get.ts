@@ -4,13 +4,13 @@ import { dirname, join, resolve } from 'node:path';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
-import { PassingBytes } from '../../backup/formats/passing-bytes.ts';
+import { ByteCounter } from '../../backup/formats/passing-bytes.ts';
 import { contentBytesOf, requireSpaceForFile } from '../../backup/restore/disk-room.ts';
 import { fetchPlan } from '../../backup/restore/fetch-plan.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { type FetchRequest, fetchSnapshot } from '../../backup/snapshots/fetch-snapshot.ts';
 import { fetchStored } from '../../backup/snapshots/fetch-stored.ts';
-import { followPlan, nameOfPlan } from '../../backup/snapshots/follow-plan.ts';
+import { nameOfPlan, runWithPlan } from '../../backup/snapshots/follow-plan.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
@@ -18,8 +18,8 @@ import { byteProgress } from '../output/byte-progress.ts';
 import { isOn, ownFlag, usageError } from '../own-flags.ts';
 import { requestOf, warnOfLaterChanges } from '../restore/chosen-moment.ts';
 import { locateEtcdFor } from './locate-etcd.ts';
-import { momentOf } from './moment-of.ts';
-import { lineageHere, readBackup, seekerFor } from './past.ts';
+import { pointInTimeOf } from './moment-of.ts';
+import { localLineage, readBackup, restoreTargetFor } from './past.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -37,15 +37,15 @@ export async function run(invocation: Invocation): Promise<number> {
       onProgress: (doneBytes) => progress.show({ what: 'Fetching', doneBytes, totalBytes }),
     });
     const backup = await readBackup(session, invocation);
-    const getting = {
+    const context = {
       ...session,
       invocation,
       backup,
-      lineage: await lineageHere(session),
+      lineage: await localLineage(session),
       requestFor,
     };
     const get = isOn('as-stored', invocation) ? getStored : getPlanned;
-    const { id, ...written } = await get(getting).finally(() => progress.end());
+    const { id, ...written } = await get(context).finally(() => progress.end());
     if (isOn('json', invocation)) {
       terminal.out(`${JSON.stringify({ id, path, ...written }, null, 2)}\n`);
       return 0;
@@ -78,7 +78,7 @@ function nextStep(path: string, { hasTrailer }: Pick<Written, 'hasTrailer'>): st
   return `  to restore it: etcdutl snapshot restore ${path}${skip} --data-dir DIR\n`;
 }
 
-interface Getting extends StoreSession {
+interface GetContext extends StoreSession {
   readonly invocation: Invocation;
   readonly backup: BackupReader;
   readonly lineage: string | null;
@@ -91,9 +91,9 @@ async function getStored({
   lineage,
   snapshots,
   requestFor,
-}: Getting): Promise<Written> {
+}: GetContext): Promise<Written> {
   const name = invocation.argument ?? '';
-  if (momentOf(invocation) !== null || parseRestorePointName(name).revision !== null) {
+  if (pointInTimeOf(invocation) !== null || parseRestorePointName(name).revision !== null) {
     throw usageError(
       '--as-stored downloads only a snapshot, and cannot be used with a time or revision.',
       invocation,
@@ -112,13 +112,16 @@ async function getPlanned({
   lineage,
   snapshots,
   requestFor,
-}: Getting): Promise<Written> {
+}: GetContext): Promise<Written> {
   const { argument } = invocation;
-  if (argument === undefined && momentOf(invocation) === null) {
+  if (argument === undefined && pointInTimeOf(invocation) === null) {
     throw usageError('Pass a snapshot ID, "latest", --to-time or --to-revision.', invocation);
   }
-  const query = { request: requestOf(invocation, backup), seeker: seekerFor(lineage, backup) };
-  return followPlan(backup, query, async (plan) => {
+  const query = {
+    request: requestOf(invocation, backup),
+    seeker: restoreTargetFor(lineage, backup),
+  };
+  return runWithPlan(backup, query, async (plan) => {
     const request = requestFor(plan.entry);
     await requireSpaceForFile(request.to, contentBytesOf(plan.entry));
     const id = nameOfPlan(plan);
@@ -140,16 +143,23 @@ async function getPlanned({
     });
     try {
       const to = join(workDir, 'content');
-      const made = await fetchPlan(plan, { ...request, to, snapshots, backup, binaries, workDir });
-      printWarnings(made.warnings, invocation);
-      const passing = new PassingBytes();
-      for await (const _chunk of passing.of(createReadStream(to))) request.signal.throwIfAborted();
+      const result = await fetchPlan(plan, {
+        ...request,
+        to,
+        snapshots,
+        backup,
+        binaries,
+        workDir,
+      });
+      printWarnings(result.warnings, invocation);
+      const digest = new ByteCounter();
+      for await (const _chunk of digest.of(createReadStream(to))) request.signal.throwIfAborted();
       await rename(to, request.to);
       return {
         id,
-        sizeBytes: passing.count,
-        sha256: passing.sha256(),
-        hasTrailer: made.hasTrailer,
+        sizeBytes: digest.count,
+        sha256: digest.sha256(),
+        hasTrailer: result.hasTrailer,
       };
     } finally {
       await rm(workDir, { recursive: true, force: true });

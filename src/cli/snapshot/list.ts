@@ -17,8 +17,8 @@ export async function run(invocation: Invocation): Promise<number> {
     const { terminal } = invocation;
     if (isOn('json', invocation)) {
       const { entries, problems, unfinished } = listing;
-      const told = { place, entries, problems, unfinished: unfinished.map(({ id }) => id) };
-      terminal.out(`${JSON.stringify(told, null, 2)}\n`);
+      const output = { place, entries, problems, unfinished: unfinished.map(({ id }) => id) };
+      terminal.out(`${JSON.stringify(output, null, 2)}\n`);
       return 0;
     }
     terminal.out(renderSnapshots(listing, { place, nowMs: systemClock.wallTime().getTime() }));

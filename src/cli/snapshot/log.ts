@@ -1,16 +1,16 @@
 import type { StoredRevision } from '../../../machines/backup/chain.ts';
-import { placeOf } from '../../../machines/backup/lived.ts';
-import type { Moment } from '../../../machines/backup/moment.ts';
+import { historyIndexAt } from '../../../machines/backup/lived.ts';
+import type { PointInTime } from '../../../machines/backup/moment.ts';
 import { refusal } from '../../../machines/backup/planner/refusals.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
-import { errorOf } from '../../backup/snapshots/follow-plan.ts';
-import { harmless } from '../../errors/shown.ts';
+import { refusalToError } from '../../backup/snapshots/follow-plan.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { timeOf } from './moment-of.ts';
-import { type Past, withBackupHistory } from './past.ts';
+import { type BackupHistory, withBackupHistory } from './past.ts';
 import { formatSeenSpan } from './render-changes.ts';
 
 /** Shows which keys changed when. Uses only the backup store, so the cluster may be gone. */
@@ -19,13 +19,13 @@ export async function run(invocation: Invocation): Promise<number> {
   const timeMs = timeOf('since', invocation);
   const isJson = isOn('json', invocation);
   const render = isJson ? asJson : asLines;
-  return withBackupHistory(invocation, async (past) => {
+  return withBackupHistory(invocation, async (backupHistory) => {
     const since =
       timeMs === null ? ({ kind: 'latest' } as const) : ({ kind: 'time', timeMs } as const);
     let isEmpty = true;
-    for await (const step of stepsSince(since, past, invocation)) {
+    for await (const step of stepsSince(since, backupHistory, invocation)) {
       if (step.kind === 'return') {
-        invocation.terminal.out(isJson ? returnAsJson(step.heir) : returnAsLine(step.heir));
+        invocation.terminal.out(isJson ? restoreAsJson(step.heir) : restoreAsLine(step.heir));
         continue;
       }
       if (step.kind === 'gap') {
@@ -52,19 +52,25 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /** Yields the changes of each history since a point, and the restores or rollbacks between them. */
-async function* stepsSince(since: Moment, past: Past, { terminal }: Invocation) {
-  const earliest = past.lived.at(-1)?.snapshots.at(-1)?.record;
+async function* stepsSince(
+  since: PointInTime,
+  backupHistory: BackupHistory,
+  { terminal }: Invocation,
+) {
+  const earliest = backupHistory.lived.at(-1)?.snapshots.at(-1)?.record;
   if (earliest === undefined)
-    throw errorOf(refusal('noSnapshot', 'The backup store holds no snapshot taken by e2d.'));
-  const place = placeOf(since, past.lived);
-  if (place < 0) {
+    throw refusalToError(refusal('noSnapshot', 'The backup store holds no snapshot taken by e2d.'));
+  const historyIndex = historyIndexAt(since, backupHistory.lived);
+  if (historyIndex < 0) {
     terminal.err(
       `Warning: the backups start at ${earliest.takenAt} (revision ${earliest.revision}). ` +
         'Earlier changes are not available.\n',
     );
   }
-  for (const history of past.lived.slice(0, place < 0 ? undefined : place + 1).reverse()) {
-    yield* changesSince(since, history, past);
+  for (const history of backupHistory.lived
+    .slice(0, historyIndex < 0 ? undefined : historyIndex + 1)
+    .reverse()) {
+    yield* changesSince(since, history, backupHistory);
     if (history.heir !== undefined) yield { kind: 'return', heir: history.heir } as const;
   }
 }
@@ -73,7 +79,7 @@ function asLines({ revision, seen, events }: StoredRevision): string {
   const when = formatSeenSpan(seen);
   return events
     .map((event) => {
-      const key = harmless(Buffer.from(event.key).toString());
+      const key = sanitize(Buffer.from(event.key).toString());
       const size = event.kind === 'put' ? `  ${formatSize(event.value.length)}` : '';
       return `${when}  ${revision}  ${event.kind.padEnd(6)}  ${key}${size}\n`;
     })
@@ -81,7 +87,7 @@ function asLines({ revision, seen, events }: StoredRevision): string {
 }
 
 /** Writes from before a lineage's first snapshot exist only in that snapshot, not in the log. */
-function returnAsLine({ record }: E2dEntry): string {
+function restoreAsLine({ record }: E2dEntry): string {
   const { takenAt, parent, lineage, revision } = record;
   const to = parent === null ? '' : ` to revision ${parent.revision}`;
   return (
@@ -90,7 +96,7 @@ function returnAsLine({ record }: E2dEntry): string {
   );
 }
 
-function returnAsJson({ record: { parent, lineage, revision } }: E2dEntry): string {
+function restoreAsJson({ record: { parent, lineage, revision } }: E2dEntry): string {
   return `${JSON.stringify({ wentBackTo: parent, lineage, toldFrom: revision })}\n`;
 }
 

@@ -20,7 +20,7 @@ export const time: Kind<GivenTime> = {
 };
 
 /** A point in time as one argument: a revision, a timestamp or an age. */
-export const moment: Kind<GivenTime | { readonly revision: number }> = {
+export const pointInTime: Kind<GivenTime | { readonly revision: number }> = {
   allowed: 'a revision, a timestamp such as 2026-12-22T11:36:00Z, an age such as 10m, or now',
   placeholder: 'POINT',
   parse(given) {
@@ -30,7 +30,7 @@ export const moment: Kind<GivenTime | { readonly revision: number }> = {
 };
 
 /** Flags that select a point in time. */
-export const momentFlags = {
+export const pointInTimeFlags = {
   'to-revision': option(integer(1, Number.MAX_SAFE_INTEGER), {
     help: 'point in time to restore: an etcd revision, which is included',
   }),

@@ -9,7 +9,7 @@ import type {
 } from '../../../machines/status-report.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 
-type Told = Pick<StatusReport, 'quorum' | 'snapshots'>;
+type BackupStatus = Pick<StatusReport, 'quorum' | 'snapshots'>;
 
 const stateNames: Readonly<Record<Exclude<SnapshotReport['state'], 'idle'>, string>> = {
   resting: 'idle',
@@ -20,9 +20,9 @@ const stateNames: Readonly<Record<Exclude<SnapshotReport['state'], 'idle'>, stri
 };
 
 /** The backup and snapshot lines of `e2d status`. */
-export function snapshotLines(report: Told): string[] {
-  const [first, ...others] = snapshotSentences(report);
-  const backup = backupSentence(report);
+export function snapshotLines(report: BackupStatus): string[] {
+  const [first, ...others] = describeSnapshots(report);
+  const backup = describeBackup(report);
   return [
     ...(backup === null ? [] : [`Backup: ${backup}`]),
     ...(first === undefined ? [] : [`Snapshots: ${first}`]),
@@ -31,12 +31,12 @@ export function snapshotLines(report: Told): string[] {
 }
 
 /** Returns the backup verdict, or null for a report from an older e2d. */
-export function backupSentence({ snapshots }: Pick<Told, 'snapshots'>): string | null {
+export function describeBackup({ snapshots }: Pick<BackupStatus, 'snapshots'>): string | null {
   if (snapshots === null) return 'none. No backup store is configured (--snapshot-backup-url).';
-  return snapshots.health === undefined ? null : healthInWords(snapshots.health);
+  return snapshots.health === undefined ? null : describeHealth(snapshots.health);
 }
 
-function healthInWords(health: BackupHealthReport): string {
+function describeHealth(health: BackupHealthReport): string {
   const { behindMs, limitMs, restorableRevision: revision, checkedAgoMs } = health;
   if (behindMs === null) return 'not known yet';
   const ago = checkedAgoMs < 1_000 ? null : `${formatAge(checkedAgoMs)} ago`;
@@ -67,35 +67,35 @@ export function describeEarliestPoint(time: string | null): string | null {
 /**
  * Describes the cluster's snapshots, starting with who takes them. Empty without a backup store.
  */
-export function snapshotSentences({ quorum, snapshots }: Told): readonly string[] {
+export function describeSnapshots({ quorum, snapshots }: BackupStatus): readonly string[] {
   if (snapshots === null) return [];
   const { state, last, failures, fault, proof, provenAgeMs, retention } = snapshots;
   if (state === 'idle') {
     const isLost = quorum.state === 'lost' && quorum.witnesses.length === 0;
     const taking = isLost ? 'paused until quorum returns' : 'taken by the leader';
     return [
-      [taking, ...newestInWords(snapshots)].join('; '),
+      [taking, ...describeNewest(snapshots)].join('; '),
       ...describeNewestVerified(provenAgeMs),
     ];
   }
   return [
     `${stateNames[state]}; ` +
-      `${last === null ? 'this node has not taken a snapshot yet' : lastInWords(last)}`,
+      `${last === null ? 'this node has not taken a snapshot yet' : describeLastSnapshot(last)}`,
     ...(failures === 0
       ? []
-      : [`consecutive failures: ${failures} (${withoutStop(fault ?? 'unknown')})`]),
+      : [`consecutive failures: ${failures} (${withoutPeriod(fault ?? 'unknown')})`]),
     ...(proof === null
       ? describeNewestVerified(provenAgeMs ?? null)
       : [
           describeRestoreTest(proof, snapshots),
           ...(proof.outcome === 'proven' ? [] : describeNewestVerified(provenAgeMs)),
         ]),
-    ...(retention === null ? [] : [retentionInWords(retention)]),
-    ...changesInWords(snapshots.changes),
+    ...(retention === null ? [] : [describeRetention(retention)]),
+    ...describeChangeLog(snapshots.changes),
   ];
 }
 
-function changesInWords(changes: ChangesReport | undefined): readonly string[] {
+function describeChangeLog(changes: ChangesReport | undefined): readonly string[] {
   if (changes === undefined) return [];
   const { ended, reachableFrom, monthly } = changes;
   if (ended !== null) return [`the change log restarts from a new snapshot: ${ended}`];
@@ -107,12 +107,12 @@ function changesInWords(changes: ChangesReport | undefined): readonly string[] {
 }
 
 /** A listing of the backup store is overdue after this time. */
-const readAgainMs = 180_000;
+const staleListingMs = 180_000;
 
-function newestInWords(snapshots: SnapshotReport): readonly string[] {
+function describeNewest(snapshots: SnapshotReport): readonly string[] {
   const { newestAgeMs, storedRevision, storeReadMs = 0 } = snapshots;
   if (newestAgeMs === undefined) return [];
-  const isOld = storeReadMs >= readAgainMs;
+  const isOld = storeReadMs >= staleListingMs;
   const read = isOld ? ` (backup store checked ${formatAge(storeReadMs)} ago)` : '';
   if (newestAgeMs === null) return [`none in the backup store yet${read}`];
   const changes =
@@ -129,7 +129,7 @@ function describeNewestVerified(ageMs: number | null | undefined): readonly stri
     : [`the newest restore-tested snapshot was taken ${formatAge(ageMs)} ago`];
 }
 
-function lastInWords({ id, revision, storedBytes, ageMs }: LastSnapshotReport): string {
+function describeLastSnapshot({ id, revision, storedBytes, ageMs }: LastSnapshotReport): string {
   const facts = `revision ${revision}, ${formatSize(storedBytes)}, ${formatAge(ageMs)} ago`;
   return `last snapshot: ${id} (${facts})`;
 }
@@ -147,16 +147,16 @@ function describeRestoreTest(
   const overdue = proofOverdue ? '; the next restore test is overdue' : '';
   return (
     `restore test of ${snapshotId} ${result} ${formatAge(ageMs)} ago: ` +
-    `${withoutStop(sentence)}${rto}${overdue}`
+    `${withoutPeriod(sentence)}${rto}${overdue}`
   );
 }
 
-function retentionInWords({ kept, removed, refusal, ageMs }: RetentionReport): string {
+function describeRetention({ kept, removed, refusal, ageMs }: RetentionReport): string {
   return refusal === null
     ? `last pruned ${formatAge(ageMs)} ago: ${kept} kept, ${removed} removed`
-    : `pruning was refused ${formatAge(ageMs)} ago: ${withoutStop(refusal)}`;
+    : `pruning was refused ${formatAge(ageMs)} ago: ${withoutPeriod(refusal)}`;
 }
 
-function withoutStop(sentence: string): string {
+function withoutPeriod(sentence: string): string {
   return sentence.replace(/\.$/, '');
 }

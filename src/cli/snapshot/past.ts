@@ -1,10 +1,14 @@
 import type { History } from '../../../machines/backup/lived.ts';
-import type { Moment } from '../../../machines/backup/moment.ts';
+import type { PointInTime } from '../../../machines/backup/moment.ts';
 import { historiesOf } from '../../../machines/backup/planner/plan-restore.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
-import { anyEtcd, BackupReader, type Seeker } from '../../backup/snapshots/backup-reader.ts';
+import {
+  anyEtcdVersion,
+  BackupReader,
+  type RestoreRequester,
+} from '../../backup/snapshots/backup-reader.ts';
 import type { Query } from '../../backup/snapshots/follow-plan.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -25,15 +29,22 @@ export async function readBackup(
 }
 
 /** Selects the lineage if the backup store has it, and otherwise the only cluster in the store. */
-export function seekerFor(lineage: string | null, { listing }: BackupReader): Seeker {
+export function restoreTargetFor(
+  lineage: string | null,
+  { listing }: BackupReader,
+): RestoreRequester {
   const isStored = lineage !== null && hasLineage(listing.entries, lineage);
-  return { lineages: isStored ? [lineage] : [], isLineageCertain: isStored, etcdVersion: anyEtcd };
+  return {
+    lineages: isStored ? [lineage] : [],
+    isLineageCertain: isStored,
+    etcdVersion: anyEtcdVersion,
+  };
 }
 
 /** One cluster's history in the backup store. */
-export interface Past extends StoreSession {
+export interface BackupHistory extends StoreSession {
   readonly backup: BackupReader;
-  readonly seeker: Seeker;
+  readonly seeker: RestoreRequester;
   /** The histories that the cluster went through, the latest first. */
   readonly lived: readonly History[];
 }
@@ -44,14 +55,15 @@ export interface Past extends StoreSession {
  */
 export async function withBackupHistory(
   invocation: Invocation,
-  work: (past: Past) => Promise<number>,
+  work: (history: BackupHistory) => Promise<number>,
 ): Promise<number> {
   return inStore(invocation, async (session) => {
     const backup = await readBackup(session, invocation);
     const { entries } = backup.listing;
     const named = ownFlag('lineage', invocation) as string | undefined;
-    const lineage = named === undefined ? await lineageHere(session) : lineageNamed(named, entries);
-    const seeker = seekerFor(lineage, backup);
+    const lineage =
+      named === undefined ? await localLineage(session) : lineageNamed(named, entries);
+    const seeker = restoreTargetFor(lineage, backup);
     const lived = historiesOf(entries, seeker);
     if ('kind' in lived) {
       const remedy = 'Pass the lineage, or one of its snapshot IDs, with --lineage.';
@@ -62,10 +74,14 @@ export async function withBackupHistory(
 }
 
 /** Returns a query whose refusal suggests a revision after `prefix`, such as `--at`. */
-export function queryFor(request: Moment & { from?: string }, past: Past, prefix: string): Query {
+export function queryFor(
+  request: PointInTime & { from?: string },
+  history: BackupHistory,
+  prefix: string,
+): Query {
   return {
     request,
-    seeker: past.seeker,
+    seeker: history.seeker,
     isReadOnly: true,
     optionFor: ({ revision }) => `${prefix} ${revision}`,
   };
@@ -75,7 +91,7 @@ export function queryFor(request: Moment & { from?: string }, past: Past, prefix
  * Returns the local cluster's lineage, or null if no node runs here or this user may not query it.
  * The backup store alone must then identify the cluster, as on any other machine.
  */
-export async function lineageHere({ values, environment }: Session): Promise<string | null> {
+export async function localLineage({ values, environment }: Session): Promise<string | null> {
   const { stateDir } = resolvePaths(values, environment);
   const report = await askLocalStatus(stateDir).catch((problem) => {
     if (problem instanceof E2dError && problem.code === 'E2D_CONTROL_DENIED') return null;

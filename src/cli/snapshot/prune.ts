@@ -15,12 +15,14 @@ export async function run(invocation: Invocation): Promise<number> {
     const lineage = await selectedLineage(invocation, session);
     const dryRun = isOn('dry-run', invocation);
     // If the backup store comes from the local e2d, prune with the nodes' retention policy.
-    const isTold = session.values['snapshot-backup-url'] === undefined;
-    const isAsked = invocation.flags.given.some(({ option }) => option.startsWith('snapshot-keep'));
+    const usesNodeStore = session.values['snapshot-backup-url'] === undefined;
+    const hasRetentionFlags = invocation.flags.given.some(({ option }) =>
+      option.startsWith('snapshot-keep'),
+    );
     const report = await pruneStore(catalogue, {
       lineage,
       policy: config.retention,
-      asLatest: isTold && !isAsked,
+      asLatest: usesNodeStore && !hasRetentionFlags,
       nowMs: systemClock.wallTime().getTime(),
       dryRun,
       force: isOn('force', invocation),
@@ -55,7 +57,7 @@ async function selectedLineage(invocation: Invocation, session: Session): Promis
   });
 }
 
-interface Pruned {
+interface PruneContext {
   readonly place: string;
   readonly lineage: string;
   readonly dryRun: boolean;
@@ -65,9 +67,9 @@ interface Pruned {
 
 function render(
   { plan, removed, failed, locked }: PruneReport,
-  { place, lineage, dryRun, forced }: Pruned,
+  { place, lineage, dryRun, forced }: PruneContext,
 ) {
-  const gone = dryRun ? 'would remove' : 'removed';
+  const removedLabel = dryRun ? 'would remove' : 'removed';
   const failures = new Set(failed.map(({ id }) => id));
   const kept = new Set(locked.map(({ id }) => id));
   const planned = new Set(plan.verdicts.map(({ id }) => id));
@@ -77,9 +79,9 @@ function render(
       if (failures.has(id)) return [id, 'FAILED', 'see below'];
       if (kept.has(id))
         return [id, 'kept', 'Locked by the storage service until the lock expires.'];
-      return [id, keep ? 'kept' : gone, reason];
+      return [id, keep ? 'kept' : removedLabel, reason];
     }),
-    ...uploads.map(({ id, reason }) => [id, gone, reason]),
+    ...uploads.map(({ id, reason }) => [id, removedLabel, reason]),
   ];
   const counted = `${removed.length} ${dryRun ? 'would be removed' : 'removed'}`;
   const lines = [

@@ -1,21 +1,21 @@
 import { historiesOfLineage } from '../../../machines/backup/lived.ts';
 import { rangesOf } from '../../../machines/backup/planner/ranges.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
-import { histories, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import { isE2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { sanitizeLines } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
-import { readBackup, seekerFor } from './past.ts';
+import { readBackup, restoreTargetFor } from './past.ts';
 import { printWarnings, type StoreSession } from './session.ts';
 
 /** Prints the ranges that can be restored with the given keys, the latest first. */
 export async function listRanges(session: StoreSession, invocation: Invocation): Promise<number> {
   const backup = await readBackup(session, invocation);
   const { entries, problems } = backup.listing;
-  const lineages = [...histories(entries).keys()];
+  const lineages = [...snapshotsByLineage(entries).keys()];
   for (const lineage of lineages) await backup.listLogs(lineage);
-  const requester = backup.requester(seekerFor(null, backup));
+  const requester = backup.requester(restoreTargetFor(null, backup));
   const ranges = lineages
     .flatMap((lineage) =>
       historiesOfLineage(entries, lineage).filter((one) => one.lineage === lineage),

@@ -20,7 +20,7 @@ const header = [
 ];
 
 /** Columns to drop on a narrow terminal. TAKEN goes first, because the ID includes the time. */
-const spare = ['TAKEN', 'TRIGGER', 'ENCRYPTED', 'ETCD', 'LINEAGE', 'REVISION'];
+const droppableColumns = ['TAKEN', 'TRIGGER', 'ENCRYPTED', 'ETCD', 'LINEAGE', 'REVISION'];
 
 /** Renders the snapshots as a table. `place` names the backup store if there are none. */
 export function renderSnapshots(
@@ -37,7 +37,7 @@ export function renderSnapshots(
       : table(
           header,
           entries.map((entry) => row(entry, nowMs)),
-          spare,
+          droppableColumns,
         );
   if (unfinished.length > 0) {
     const counted = unfinished.length === 1 ? 'One upload is' : `${unfinished.length} uploads are`;

@@ -71,7 +71,7 @@ function ownRows(record: SnapshotRecord): Row[] {
   const key = encryptionKeyId === null ? 'not encrypted' : `encrypted with key ${encryptionKeyId}`;
   return [
     ['lineage', lineage],
-    ['parent', parentInWords(parent)],
+    ['parent', describeParent(parent)],
     ['revision', `${revision} (raft term ${raftTerm}, index ${raftIndex})`],
     ['etcd', etcdVersion],
     ['cluster', `desired size ${requiredSize}`],
@@ -88,17 +88,17 @@ function ownRows(record: SnapshotRecord): Row[] {
       `${stored.sizeBytes} bytes, ${compression === 'gzip' ? 'gzip' : 'uncompressed'}, ${key}`,
     ],
     ['', `SHA-256 ${stored.sha256}`],
-    ['hash of keys', hashInWords(hashKv)],
+    ['hash of keys', describeHash(hashKv)],
   ];
 }
 
-function parentInWords(parent: SnapshotRecord['parent']): string {
+function describeParent(parent: SnapshotRecord['parent']): string {
   if (parent === null) return 'none: this lineage was bootstrapped';
   const { lineage, snapshotId, revision } = parent;
   return `${lineage ?? 'unknown'}, restored from ${snapshotId} at revision ${revision}`;
 }
 
-function hashInWords(hash: SnapshotRecord['hashKv']): string {
+function describeHash(hash: SnapshotRecord['hashKv']): string {
   if (hash === null) return 'not recorded';
   return `${hash.hash} at revision ${hash.revision}, compacted to ${hash.compactRevision}`;
 }
@@ -112,10 +112,10 @@ function foreignRows(entry: Exclude<SnapshotEntry, { kind: 'e2d' }>): Row[] {
     : [['origin', "the original e2d's single snapshot file, which e2d only reads"]];
 }
 
-function describeRestoreTest(proof: RestoreTestRecord | null, nowMs: number): string {
-  if (proof === null) return 'none yet; the upload was verified';
-  const { etcdVersion } = proof;
-  const { outcome, provenAt, sentence, rtoMs } = reportedRestoreTest('', proof);
+function describeRestoreTest(restoreTest: RestoreTestRecord | null, nowMs: number): string {
+  if (restoreTest === null) return 'none yet; the upload was verified';
+  const { etcdVersion } = restoreTest;
+  const { outcome, provenAt, sentence, rtoMs } = reportedRestoreTest('', restoreTest);
   const took = rtoMs === null ? '' : ` in ${(rtoMs / 1000).toFixed(1)} s`;
   const age = formatAge(nowMs - Date.parse(provenAt));
   return (

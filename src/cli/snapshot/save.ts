@@ -4,7 +4,7 @@ import { storedLineageState } from '../../../machines/backup/past.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotKey } from '../../backup/formats/snapshot-key.ts';
 import { requireSpaceForFile } from '../../backup/restore/disk-room.ts';
-import { sourceOf } from '../../backup/snapshots/source-of.ts';
+import { snapshotSourceOf } from '../../backup/snapshots/source-of.ts';
 import { takeAndUploadSnapshot } from '../../backup/snapshots/take-into.ts';
 import { makeFileRoot } from '../../backup/store/file-root.ts';
 import { parseStoreUrl } from '../../backup/store/store-url.ts';
@@ -25,7 +25,7 @@ import { backupName, rotateBackups } from './backup-files.ts';
 import { withStore } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  const wanted = wantedOf(invocation);
+  const wanted = saveOptionsOf(invocation);
   return inSession(invocation, (session) =>
     withOwnEtcd(invocation, session, async (etcd) => {
       if (wanted.output === undefined) return saveIntoStore(etcd, { invocation, session, wanted });
@@ -34,19 +34,19 @@ export async function run(invocation: Invocation): Promise<number> {
   );
 }
 
-interface Wanted {
+interface SaveOptions {
   readonly to: string | undefined;
   readonly output: string | undefined;
   readonly maxBackups: number | undefined;
 }
 
-interface Saving {
+interface SaveContext {
   readonly invocation: Invocation;
   readonly session: Session;
-  readonly wanted: Wanted;
+  readonly wanted: SaveOptions;
 }
 
-function wantedOf(invocation: Invocation): Wanted {
+function saveOptionsOf(invocation: Invocation): SaveOptions {
   const to = ownFlag('to', invocation) as string | undefined;
   const output = ownFlag('output', invocation) as string | undefined;
   const maxBackups = ownFlag('max-backups', invocation) as number | undefined;
@@ -62,24 +62,24 @@ function wantedOf(invocation: Invocation): Wanted {
 
 async function saveIntoStore(
   etcd: EtcdEndpoint,
-  { invocation, session, wanted: { to } }: Saving,
+  { invocation, session, wanted: { to } }: SaveContext,
 ): Promise<number> {
   const { signal, values } = session;
   const url = to ?? values['snapshot-backup-url'];
   const named = { ...session, values: { ...values, 'snapshot-backup-url': url } };
   return withStore(named, invocation, async ({ snapshots }) => {
     const cluster = await readClusterRecord(etcd, { signal });
-    if (cluster === null) throw noLineage(etcd);
+    if (cluster === null) throw noLineageError(etcd);
     if (to !== undefined) await makeStoreDirectory(to);
     const { terminal } = invocation;
     const progress = byteProgress(terminal);
-    const begunMs = systemClock.nowMs();
+    const startedMs = systemClock.nowMs();
     const seen = await snapshots.catalogue.list({ signal });
     const { newest } = storedLineageState(seen, cluster.lineage);
     refuseUnencryptedSnapshot(newest, snapshots.encryptionKey);
     // If the backup store comes from the local e2d, keep the nodes' retention policy.
-    const isTold = url === undefined && newest !== null;
-    const retention = isTold ? newest.record.retention : snapshots.config.retention;
+    const usesNodeStore = url === undefined && newest !== null;
+    const retention = usesNodeStore ? newest.record.retention : snapshots.config.retention;
     const kept = { ...snapshots, config: { ...snapshots.config, retention } };
     const record = await takeAndUploadSnapshot(kept, {
       seen,
@@ -91,9 +91,9 @@ async function saveIntoStore(
       withHashKv: true,
       signal,
       onProblem: (sentence) => terminal.err(`Warning: ${sentence}\n`),
-      onProgress: (passing) => progress.show(described(passing)),
+      onProgress: (update) => progress.show(toTaskProgress(update)),
     }).finally(() => progress.end());
-    const tookMs = systemClock.nowMs() - begunMs;
+    const tookMs = systemClock.nowMs() - startedMs;
     const { place } = snapshots.catalogue.store.objects;
     if (isOn('json', invocation)) {
       terminal.out(`${JSON.stringify({ place, tookMs, record }, null, 2)}\n`);
@@ -141,40 +141,40 @@ export async function saveIntoFile(
     invocation,
     session: { signal, environment },
     wanted: { maxBackups },
-  }: Omit<Saving, 'wanted'> & { readonly wanted: Pick<Wanted, 'maxBackups'> },
+  }: Omit<SaveContext, 'wanted'> & { readonly wanted: Pick<SaveOptions, 'maxBackups'> },
 ): Promise<number> {
   const { terminal } = invocation;
   const given = resolve(environment.cwd, output);
-  const isFolder = await stat(given).then(
+  const isDirectory = await stat(given).then(
     (found) => found.isDirectory(),
     () => false,
   );
-  const isMeantAsFolder = maxBackups !== undefined || output.endsWith('/');
-  if (isMeantAsFolder && !isFolder) throw noFolder(given);
+  const expectsDirectory = maxBackups !== undefined || output.endsWith('/');
+  if (expectsDirectory && !isDirectory) throw noDirectoryError(given);
   const name = backupName(systemClock.wallTime());
-  const path = isFolder ? join(given, name) : given;
+  const path = isDirectory ? join(given, name) : given;
   const compression = path.endsWith('.gz') ? 'gzip' : 'none';
   // The size of a compressed file cannot be known in advance.
   if (compression === 'none') {
     await requireSpaceForFile(path, (await etcd.status({ signal })).dbSizeBytes);
   }
   const progress = byteProgress(terminal);
-  const begunMs = systemClock.nowMs();
+  const startedMs = systemClock.nowMs();
   const saved = await saveToFile({
-    source: sourceOf(etcd),
+    source: snapshotSourceOf(etcd),
     path,
     compression,
     signal,
-    onProgress: (passing) => progress.show(described(passing)),
+    onProgress: (update) => progress.show(toTaskProgress(update)),
   }).finally(() => progress.end());
-  const tookMs = systemClock.nowMs() - begunMs;
+  const tookMs = systemClock.nowMs() - startedMs;
   const removed =
-    isFolder && maxBackups !== undefined
+    isDirectory && maxBackups !== undefined
       ? await rotateBackups(given, { latest: name, most: maxBackups })
       : [];
   if (isOn('json', invocation)) {
     terminal.out(`${JSON.stringify({ ...saved, tookMs, removed }, null, 2)}\n`);
-  } else if (isFolder) {
+  } else if (isDirectory) {
     terminal.out(
       [`created backup ${name}`, ...removed.map((old) => `removed ${old}`), ''].join('\n'),
     );
@@ -194,7 +194,7 @@ const phases: Readonly<Record<SaveProgress['phase'], string>> = {
   checking: 'Verifying',
 };
 
-function described({ phase, doneBytes, totalBytes }: SaveProgress) {
+function toTaskProgress({ phase, doneBytes, totalBytes }: SaveProgress) {
   return { what: phases[phase], doneBytes, totalBytes };
 }
 
@@ -202,7 +202,7 @@ function seconds(durationMs: number): string {
   return `${(durationMs / 1000).toFixed(1)} s`;
 }
 
-function noLineage({ url }: EtcdEndpoint): E2dError {
+function noLineageError({ url }: EtcdEndpoint): E2dError {
   return new E2dError(
     `Cannot store a snapshot: the cluster at ${url} has no e2d cluster record, and so no ` +
       'lineage (S6).',
@@ -215,7 +215,7 @@ function noLineage({ url }: EtcdEndpoint): E2dError {
   );
 }
 
-function noFolder(path: string): E2dError {
+function noDirectoryError(path: string): E2dError {
   return new E2dError(`Cannot save the snapshot: ${path} is not an existing directory.`, {
     code: 'E2D_OUTPUT_FILE',
     remedy:

@@ -1,8 +1,8 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { type OpenSnapshots, openSnapshots } from '../../backup/snapshots/open-snapshots.ts';
-import { recogniser } from '../../backup/snapshots/recognise-store.ts';
+import { storeIdentityVerifier } from '../../backup/snapshots/recognise-store.ts';
 import { resolvePaths } from '../../config/paths.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
 import { inSession, type Session } from '../session.ts';
 import { chooseStore, explainMissing } from './choose-store.ts';
@@ -36,7 +36,7 @@ export async function withStore<T>(
   let snapshots: OpenSnapshots | undefined;
   try {
     snapshots = await openSnapshots(config, (url) =>
-      recogniser({ url, node, onProblem, isVisitor: true }),
+      storeIdentityVerifier({ url, node, onProblem, isVisitor: true }),
     );
     return await work({ ...session, snapshots });
   } catch (problem) {
@@ -51,5 +51,5 @@ export function printWarnings(
   problems: readonly string[],
   { terminal }: Pick<Invocation, 'terminal'>,
 ): void {
-  for (const problem of problems) terminal.err(`Warning: ${harmless(problem)}\n`);
+  for (const problem of problems) terminal.err(`Warning: ${sanitize(problem)}\n`);
 }

@@ -4,8 +4,8 @@ import { hasKeyFor } from '../../../machines/backup/planner/view.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
-import { anyEtcd, BackupReader } from '../../backup/snapshots/backup-reader.ts';
-import { errorOf } from '../../backup/snapshots/follow-plan.ts';
+import { anyEtcdVersion, BackupReader } from '../../backup/snapshots/backup-reader.ts';
+import { refusalToError } from '../../backup/snapshots/follow-plan.ts';
 import { candidatesIn } from '../../backup/snapshots/read-store.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { resolvePaths } from '../../config/paths.ts';
@@ -29,16 +29,20 @@ export async function run(invocation: Invocation): Promise<number> {
     const automatic = { lineages, etcdVersion: seeker.etcdVersion, mayFallBack: true };
     const latest = await backup.plan({ kind: 'latest' }, automatic);
     const { listing } = backup;
-    const chances = chancesWith(entry.id, latest, candidatesIn(listing, snapshots, automatic));
+    const chances = eligibilityWithPlan(
+      entry.id,
+      latest,
+      candidatesIn(listing, snapshots, automatic),
+    );
     const { place } = catalogue.store.objects;
     const { terminal } = invocation;
     if (isOn('json', invocation)) {
-      const told = { place, ...entry, restore: { ...chances, ...seeker } };
-      terminal.out(`${JSON.stringify({ ...told, problems: listing.problems }, null, 2)}\n`);
+      const output = { place, ...entry, restore: { ...chances, ...seeker } };
+      terminal.out(`${JSON.stringify({ ...output, problems: listing.problems }, null, 2)}\n`);
       return 0;
     }
     const nowMs = systemClock.wallTime().getTime();
-    const changes = await changesInWords(entry, backup);
+    const changes = await describeChangeLog(entry, backup);
     terminal.out(renderSnapshot(entry, { place, nowMs, chances, changes }));
     printWarnings(listing.problems, invocation);
     return 0;
@@ -46,9 +50,13 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /** Describes how far a snapshot's change log reaches. Null if it has none or the key is missing. */
-async function changesInWords(entry: SnapshotEntry, backup: BackupReader): Promise<string | null> {
+async function describeChangeLog(
+  entry: SnapshotEntry,
+  backup: BackupReader,
+): Promise<string | null> {
   if (entry.kind !== 'e2d') return null;
-  if (!hasKeyFor(entry, backup.requester({ lineages: [], etcdVersion: anyEtcd }))) return null;
+  if (!hasKeyFor(entry, backup.requester({ lineages: [], etcdVersion: anyEtcdVersion })))
+    return null;
   const { segments, end, last, storedBytes } = await backup.logOf(entry);
   if (storedBytes === 0) return null;
   const seenMs = segments.at(-1)?.seenMs ?? Date.parse(entry.takenAt);
@@ -65,7 +73,7 @@ async function localRestoreTarget(
   const { stateDir } = resolvePaths(values, environment);
   const identity = await readIdentity(stateDir);
   const { binaries } = await findEtcd(await etcdSearch(invocation, signal));
-  return { lineage: identity?.lineage ?? null, etcdVersion: binaries?.version ?? anyEtcd };
+  return { lineage: identity?.lineage ?? null, etcdVersion: binaries?.version ?? anyEtcdVersion };
 }
 
 type Ranked = Pick<Candidates, 'ambiguous' | 'reasons' | 'passedOver'> & {
@@ -73,21 +81,24 @@ type Ranked = Pick<Candidates, 'ambiguous' | 'reasons' | 'passedOver'> & {
 };
 
 /** The planner may refuse, or start from an older snapshot whose changes reach further. */
-function chancesWith(id: string, latest: RestorePlan | Refusal, ranked: Candidates) {
+function eligibilityWithPlan(id: string, latest: RestorePlan | Refusal, ranked: Candidates) {
   const { candidates } = ranked;
   if (latest.kind === 'refusal' && candidates.some((entry) => entry.id === id)) {
-    return { chosen: false, sentence: `Only on request. ${errorOf(latest).message}` };
+    return { chosen: false, sentence: `Only on request. ${refusalToError(latest).message}` };
   }
   const isFirst = (entry: SnapshotEntry) =>
     Number(latest.kind === 'plan' && entry.id === latest.entry.id);
-  return chancesOf(id, {
+  return restoreEligibility(id, {
     ...ranked,
     candidates: candidates.toSorted((a, b) => isFirst(b) - isFirst(a)),
   });
 }
 
 /** Explains whether a cluster that lost all its data would be restored from this snapshot. */
-export function chancesOf(id: string, { ambiguous, candidates, reasons, passedOver }: Ranked) {
+export function restoreEligibility(
+  id: string,
+  { ambiguous, candidates, reasons, passedOver }: Ranked,
+) {
   const place = candidates.findIndex((entry) => entry.id === id);
   if (ambiguous !== null) {
     const sentence =

@@ -14,7 +14,7 @@ import type { Invocation } from '../command.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { isOn, ownFlag, usageError } from '../own-flags.ts';
 import { locateEtcdFor } from './locate-etcd.ts';
-import { readBackup, seekerFor } from './past.ts';
+import { readBackup, restoreTargetFor } from './past.ts';
 import { inStore, type StoreSession } from './session.ts';
 
 interface Verdict {
@@ -37,11 +37,11 @@ export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async (session) => {
     const backup = await readBackup(session, invocation);
     const { entries, problems } = backup.listing;
-    const wanted = all ? entries : await wantedOf(backup, invocation);
-    const work: Work = (check) => checkEach(wanted, check, invocation);
+    const selected = all ? entries : await selectSnapshots(backup, invocation);
+    const work: Work = (check) => checkEach(selected, check, invocation);
     const verdicts = await (isOn('restore', invocation)
       ? withRestoreTests(invocation, session, work)
-      : work(comparison(session)));
+      : work(checksumCheck(session)));
     if (isOn('json', invocation)) {
       invocation.terminal.out(`${JSON.stringify({ verdicts, problems }, null, 2)}\n`);
     }
@@ -53,7 +53,7 @@ export async function run(invocation: Invocation): Promise<number> {
  * Returns the snapshots to check. `latest` is the newest, even if it failed a restore test before.
  * A restore test adds the one that a restore would start from.
  */
-async function wantedOf(
+async function selectSnapshots(
   backup: BackupReader,
   invocation: Invocation,
 ): Promise<readonly SnapshotEntry[]> {
@@ -62,11 +62,14 @@ async function wantedOf(
   const [newest] = entries;
   if (newest === undefined || argument !== 'latest') return [findEntry(entries, argument)];
   if (newest.kind !== 'e2d' || !isOn('restore', invocation)) return [newest];
-  const plan = await backup.plan({ kind: 'latest', from: newest.id }, seekerFor(null, backup));
+  const plan = await backup.plan(
+    { kind: 'latest', from: newest.id },
+    restoreTargetFor(null, backup),
+  );
   return plan.kind === 'plan' && plan.entry.id !== newest.id ? [newest, plan.entry] : [newest];
 }
 
-const words: ReadonlyMap<boolean | null, string> = new Map([
+const verdictLabels: ReadonlyMap<boolean | null, string> = new Map([
   [true, 'ok  '],
   [false, 'BAD '],
   [null, '-   '],
@@ -88,7 +91,7 @@ async function checkEach(
     verdicts.push(verdict);
     if (isOn('json', invocation)) continue;
     const took = verdict.rtoMs === null ? '' : ` (${(verdict.rtoMs / 1000).toFixed(1)} s)`;
-    terminal.out(`${words.get(verdict.sound)}  ${entry.id}${took}  ${verdict.sentence}\n`);
+    terminal.out(`${verdictLabels.get(verdict.sound)}  ${entry.id}${took}  ${verdict.sentence}\n`);
   }
   return verdicts;
 }
@@ -96,7 +99,7 @@ async function checkEach(
 type Work = (check: Check) => Promise<readonly Verdict[]>;
 
 /** Compares each snapshot's size and hash with the values recorded when it was taken. */
-function comparison({ snapshots, signal }: StoreSession): Check {
+function checksumCheck({ snapshots, signal }: StoreSession): Check {
   return async (entry, onProgress) => {
     const { id, kind } = entry;
     try {
@@ -123,10 +126,10 @@ async function withRestoreTests(
   const given = ownFlag('work-dir', invocation) as string | undefined;
   const parent = given === undefined ? tmpdir() : resolve(environment.cwd, given);
   await mkdir(parent, { recursive: true, mode: 0o700 });
-  const folder = await mkdtemp(join(parent, 'e2d-proof-'));
+  const directory = await mkdtemp(join(parent, 'e2d-proof-'));
   try {
     return await work(async (entry, onProgress) => {
-      const workDir = await mkdtemp(join(folder, 'work-'));
+      const workDir = await mkdtemp(join(directory, 'work-'));
       try {
         const parts = { snapshots, workDir, clock: systemClock, binaries, signal, onProgress };
         const { outcome, sentence, rtoMs } = reportedRestoreTest(
@@ -145,6 +148,6 @@ async function withRestoreTests(
       }
     });
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }

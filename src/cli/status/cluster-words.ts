@@ -1,8 +1,11 @@
 import { joinWithAnd } from '../../../machines/in-series.ts';
-import { byWhom, howLong } from '../../../machines/membership/refuse-paused.ts';
+import {
+  describePauseAuthor,
+  describePauseDuration,
+} from '../../../machines/membership/refuse-paused.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { healthOf, type Judged } from '../../node/reports/health.ts';
+import { type HealthInputs, healthOf } from '../../node/reports/health.ts';
 import { countOf, formatAge } from '../output/amounts.ts';
 
 type ClusterView = Pick<
@@ -14,12 +17,14 @@ type ClusterView = Pick<
  * Returns the verdict line, such as `Cluster 8e9e05c52164694d — degraded (2 of 3 voters healthy)`.
  * It also mentions a pause.
  */
-export function headline(report: ClusterView & Judged & Pick<StatusReport, 'warnings'>): string {
-  const [first = '', ...rest] = clusterInWords(report);
-  const status = report.cluster.id === null ? '' : ` — ${statusInWords(report)}`;
+export function headline(
+  report: ClusterView & HealthInputs & Pick<StatusReport, 'warnings'>,
+): string {
+  const [first = '', ...rest] = describeCluster(report);
+  const status = report.cluster.id === null ? '' : ` — ${describeStatus(report)}`;
   const { length } = report.warnings;
   const warnings = length === 0 ? '' : `, ${countOf(length, 'warning')}`;
-  return `${first.toUpperCase()}${rest.join('')}${status}${describeResize(report)}${pauseInWords(report)}${warnings}`;
+  return `${first.toUpperCase()}${rest.join('')}${status}${describeResize(report)}${describePause(report)}${warnings}`;
 }
 
 /** `, resizing to 5 members` */
@@ -32,13 +37,13 @@ function describeResize({ cluster: { wantedSize }, members }: ClusterView): stri
 }
 
 /** `, paused for another 1h59m by ann@db1 (moving racks)` */
-function pauseInWords({ pause }: ClusterView): string {
+function describePause({ pause }: ClusterView): string {
   if (!pause) return '';
-  return `, paused${howLong(pause, formatAge)} ${byWhom(pause)}`;
+  return `, paused${describePauseDuration(pause, formatAge)} ${describePauseAuthor(pause)}`;
 }
 
 /** Names the cluster, as in `cluster 8e9e05c52164694d`. A non-member names those that it sees. */
-export function clusterInWords({ cluster, peers }: ClusterView): string {
+export function describeCluster({ cluster, peers }: ClusterView): string {
   if (cluster.id !== null) return `cluster ${cluster.id}`;
   const seen = peers.filter(runsWithQuorum).flatMap(({ clusterId }) => clusterId ?? []);
   const ids = [...new Set(seen)];
@@ -51,7 +56,7 @@ export function clusterInWords({ cluster, peers }: ClusterView): string {
 }
 
 /** `degraded (2 of 3 voters healthy; n3 unreachable for 4m)` */
-function statusInWords(report: ClusterView & Judged): string {
+function describeStatus(report: ClusterView & HealthInputs): string {
   const unreachable = report.members.flatMap(({ name, peerUrl, silentMs }) =>
     silentMs === null ? [] : [`${name || peerUrl} unreachable for ${formatAge(silentMs)}`],
   );
@@ -64,7 +69,7 @@ interface ClusterHealth {
   readonly count: string;
 }
 
-function clusterHealth(report: ClusterView & Judged): ClusterHealth {
+function clusterHealth(report: ClusterView & HealthInputs): ClusterHealth {
   const { cluster, etcd, members, quorum } = report;
   const voters = members.filter(({ learner }) => !learner);
   const { requiredSize, wantedSize = requiredSize } = cluster;
@@ -76,9 +81,9 @@ function clusterHealth(report: ClusterView & Judged): ClusterHealth {
   if (voters.length === 0) {
     return { verdict: lost ?? 'has quorum', count: 'member list unavailable' };
   }
-  const answering = voters.filter(({ health }) => health === 'healthy' || health === 'leaderless');
+  const reachable = voters.filter(({ health }) => health === 'healthy' || health === 'leaderless');
   if (lost !== null) {
-    return { verdict: lost, count: `${answering.length} of ${wanted} voters reachable` };
+    return { verdict: lost, count: `${reachable.length} of ${wanted} voters reachable` };
   }
   const healthy = voters.filter(({ health }) => health === 'healthy').length;
   const count = `${healthy} of ${wanted} voters healthy`;
@@ -88,8 +93,8 @@ function clusterHealth(report: ClusterView & Judged): ClusterHealth {
   if (voters.length === wanted) {
     return { verdict: healthOf(report) === 'well' ? 'healthy' : 'degraded', count };
   }
-  const ill = healthy === voters.length ? '' : `, ${healthy} healthy`;
-  const missing = `${voters.length} of ${wanted} required voters${ill}`;
+  const healthyNote = healthy === voters.length ? '' : `, ${healthy} healthy`;
+  const missing = `${voters.length} of ${wanted} required voters${healthyNote}`;
   return { verdict: 'degraded', count: missing };
 }
 

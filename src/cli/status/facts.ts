@@ -9,7 +9,7 @@ import type {
 } from '../../../machines/status-report.ts';
 import { pathText } from '../../node/reports/path-text.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
-import { backupSentence, describeEarliestPoint, snapshotLines } from '../snapshot/outlook.ts';
+import { describeBackup, describeEarliestPoint, snapshotLines } from '../snapshot/outlook.ts';
 import { describeQuorum } from './cluster-words.ts';
 
 /** A label and its value. The line is omitted if the value is null. */
@@ -24,7 +24,7 @@ export function factLines(report: StatusReport): string[] {
   const versions = `e2d ${node.version}${etcd.version === null ? '' : `, etcd ${etcd.version}`}`;
   return labelled([
     ['Quorum', quorumWithLeader(report)],
-    ['Backup', backupSentence(report) ?? 'not reported by this version of e2d'],
+    ['Backup', describeBackup(report) ?? 'not reported by this version of e2d'],
     ...(snapshots === null ? [] : backupFacts(snapshots)),
     ['Certificates', describeCertificates(report)],
     ['Database', isFilling ? describeDatabaseSize(etcd.room) : null],

@@ -1,6 +1,6 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { nodeSelectorOptions, ownFile } from '../../config/own-file.ts';
-import { shellWord } from '../../errors/shown.ts';
+import { defaultConfigFile, nodeSelectorOptions } from '../../config/own-file.ts';
+import { shellQuote } from '../../errors/shown.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import type { Terminal } from '../output/terminal.ts';
@@ -14,33 +14,37 @@ type Caller = Pick<Invocation, 'commands' | 'flags'>;
  */
 export function terminalWithNodeFlags(
   terminal: Terminal,
-  called: Omit<Invocation, 'terminal'>,
+  invocation: Omit<Invocation, 'terminal'>,
 ): Terminal {
-  if (called.flags.problems.length > 0) return terminal;
-  const usual = called.command.flags['format']?.default;
-  const isForPeople = !isOn('json', called) && ownFlag('format', called) === usual;
+  if (invocation.flags.problems.length > 0) return terminal;
+  const defaultFormat = invocation.command.flags['format']?.default;
+  const isHumanReadable =
+    !isOn('json', invocation) && ownFlag('format', invocation) === defaultFormat;
   return {
     ...terminal,
-    out: (text) => terminal.out(isForPeople ? addNodeFlags(text, called) : text),
-    err: (text) => terminal.err(addNodeFlags(text, called)),
+    out: (text) => terminal.out(isHumanReadable ? addNodeFlags(text, invocation) : text),
+    err: (text) => terminal.err(addNodeFlags(text, invocation)),
   };
 }
 
-type Told = Pick<StatusReport, 'waitingFor' | 'next' | 'warnings'>;
+type ReportMessages = Pick<StatusReport, 'waitingFor' | 'next' | 'warnings'>;
 
 /** Applies `addNodeFlags` to a report's messages before they are wrapped into lines. */
-export function reportWithNodeFlags<Report extends Told>(report: Report, called: Caller): Report {
-  const lead = (text: string) => addNodeFlags(text, called);
+export function reportWithNodeFlags<Report extends ReportMessages>(
+  report: Report,
+  invocation: Caller,
+): Report {
+  const withFlags = (text: string) => addNodeFlags(text, invocation);
   const { waitingFor, next, warnings } = report;
   const waits = waitingFor && {
     ...waitingFor,
-    sentence: lead(waitingFor.sentence),
-    command: waitingFor.command && lead(waitingFor.command),
+    sentence: withFlags(waitingFor.sentence),
+    command: waitingFor.command && withFlags(waitingFor.command),
     ...(waitingFor.remedies && {
-      remedies: waitingFor.remedies.map((remedy) => ({ ...remedy, text: lead(remedy.text) })),
+      remedies: waitingFor.remedies.map((remedy) => ({ ...remedy, text: withFlags(remedy.text) })),
     }),
   };
-  return { ...report, waitingFor: waits, next: lead(next), warnings: warnings.map(lead) };
+  return { ...report, waitingFor: waits, next: withFlags(next), warnings: warnings.map(withFlags) };
 }
 
 /**
@@ -55,22 +59,22 @@ const elsewhere = /^[^"]*" (there|on)\b/;
  * also has its own systemd unit.
  */
 export function addNodeFlags(text: string, { commands, flags }: Caller): string {
-  const isAfar = flags.given.some(({ option }) => option === 'endpoint');
-  const leading = isAfar
+  const isRemote = flags.given.some(({ option }) => option === 'endpoint');
+  const targetOptions = isRemote
     ? [...nodeSelectorOptions, ...Object.keys(remoteFlags)]
     : nodeSelectorOptions;
   const given = new Map(
     flags.given
-      .filter(({ option }) => leading.includes(option))
+      .filter(({ option }) => targetOptions.includes(option))
       .map(({ option, text }) => [option, text]),
   );
   // Every command reads the default config file automatically.
-  const isFound = given.size === 1 && given.get('config') === ownFile;
-  if (given.size === 0 || isFound) return text;
+  const isDefaultConfig = given.size === 1 && given.get('config') === defaultConfigFile;
+  if (given.size === 0 || isDefaultConfig) return text;
   const byWords = new Map(commands.map((command) => [command.words.join(' '), command]));
   const calls = new RegExp(`\\be2d (${[...byWords.keys()].join('|')})(?![\\w-]| --help)`, 'g');
   const cluster = given.get('cluster-name');
-  const instance = cluster === undefined ? '' : `@${shellWord(cluster)}`;
+  const instance = cluster === undefined ? '' : `@${shellQuote(cluster)}`;
   return text
     .replaceAll(/\bsystemctl \w+ e2d\b/g, (line) => line + instance)
     .replace(calls, (line: string, words: string, at: number, whole: string) => {
@@ -81,7 +85,7 @@ export function addNodeFlags(text: string, { commands, flags }: Caller): string 
       const isElsewhere = whole[at - 1] === '(' || elsewhere.test(rest);
       const [present = ''] = /^[^"]*/.exec(rest) ?? [];
       const known = byWords.get(words)?.flags ?? {};
-      const taken = [...given].filter(
+      const applicable = [...given].filter(
         ([option]) =>
           option in known &&
           // A command without `--endpoint` runs locally and uses the node's own certificates.
@@ -89,6 +93,8 @@ export function addNodeFlags(text: string, { commands, flags }: Caller): string 
           !present.includes(`--${option}`) &&
           (!isElsewhere || option === 'cluster-name'),
       );
-      return [line, ...taken.map(([option, text]) => `--${option} ${shellWord(text)}`)].join(' ');
+      return [line, ...applicable.map(([option, text]) => `--${option} ${shellQuote(text)}`)].join(
+        ' ',
+      );
     });
 }

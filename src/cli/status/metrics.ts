@@ -4,8 +4,8 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import { metricsText, metricsWhileWaiting } from '../../node/reports/metrics-text.ts';
 import { askStatus } from '../client/ask-reports.ts';
-import { askedNode } from '../client/asked-node.ts';
-import { mayAnswerLater } from '../client/control-client.ts';
+import { resolveTargetNode } from '../client/asked-node.ts';
+import { isTransientControlError } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import { presentError } from '../present-error.ts';
@@ -13,9 +13,9 @@ import { presentError } from '../present-error.ts';
 /** Prints the metrics. If e2d is down, it prints `e2d_up 0` instead of failing. */
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
-  const { node, timeoutMs, environment } = await askedNode(invocation);
+  const { node, timeoutMs, environment } = await resolveTargetNode(invocation);
   const text = await askStatus(node, { timeoutMs }).then(metricsText, (problem: unknown) => {
-    if (!mayAnswerLater(problem)) throw problem;
+    if (!isTransientControlError(problem)) throw problem;
     terminal.err(presentError(problem, { verbose: false }));
     return problem.code === 'E2D_NOT_READY' ? metricsWhileWaiting() : metricsText(null);
   });

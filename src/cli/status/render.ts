@@ -29,7 +29,7 @@ function renderPage(
 ): string {
   const blocks = [[headline(report)], memberLines(report), ...middle, attentionLines(report)];
   const text = blocks.filter((lines) => lines.length > 0).map((lines) => lines.join('\n'));
-  return painted(`${text.join('\n\n')}\n`, report, screen);
+  return colourByHealth(`${text.join('\n\n')}\n`, report, screen);
 }
 
 /** True if the member table already says what gossip says: the member is fine, or is down. */
@@ -44,14 +44,14 @@ function isCoveredByMembers(peer: PeerReport, { members }: StatusReport): boolea
 /** Renders only the verdict, the next step and warnings, for probes and scripts. */
 export function renderHealth(report: StatusReport, screen = ownScreen()): string {
   const lines = [headline(report), ...attentionLines(report)];
-  return painted(`${lines.join('\n')}\n`, report, screen);
+  return colourByHealth(`${lines.join('\n')}\n`, report, screen);
 }
 
 /** Returns the verdict and the next step in a single line. */
 export function oneLineStatus(report: StatusReport): string {
   const { waitingFor, next } = report;
-  const [outlook] = waitingFor === null ? [`Next: ${next}`] : waitLines(waitingFor);
-  return `${headline(report)}. ${outlook}`;
+  const [nextStep] = waitingFor === null ? [`Next: ${next}`] : waitLines(waitingFor);
+  return `${headline(report)}. ${nextStep}`;
 }
 
 /** Renders what `--wait` is waiting for. */
@@ -71,7 +71,11 @@ function ownScreen(): Pick<Screen, 'colour'> {
 const healthColours = { well: '32', degraded: '33', down: '31' } as const;
 
 /** Sanitises text for a terminal, and colours its first line by the cluster's health. */
-function painted(text: string, report: StatusReport, { colour }: Pick<Screen, 'colour'>): string {
+function colourByHealth(
+  text: string,
+  report: StatusReport,
+  { colour }: Pick<Screen, 'colour'>,
+): string {
   const [first = '', ...others] = sanitizeLines(text).split('\n');
   return [styled(first, healthColours[verdictOf(report)], colour), ...others].join('\n');
 }
@@ -79,8 +83,8 @@ function painted(text: string, report: StatusReport, { colour }: Pick<Screen, 'c
 /** What the node waits for or does next, and the warnings. Empty if all is well. */
 function attentionLines(report: StatusReport): string[] {
   const { waitingFor, warnings } = report;
-  const outlook = waitingFor === null ? nextLines(report) : waitLines(waitingFor);
-  return [...outlook, ...warnings.map((warning) => `Warning: ${warning}`)];
+  const nextStep = waitingFor === null ? nextLines(report) : waitLines(waitingFor);
+  return [...nextStep, ...warnings.map((warning) => `Warning: ${warning}`)];
 }
 
 /** The next step may end by quoting a warning, which has its own line. */
@@ -104,18 +108,18 @@ export function memberLines({
     member.leader ? 'leader' : member.learner ? 'learner' : 'follower',
     member.health,
     ...(hasZones ? [member.zone ?? '-'] : []),
-    known(member.lagEntries, String),
-    known(member.revision, String),
-    known(member.dbSizeBytes, formatSize),
+    formatOrUnknown(member.lagEntries, String),
+    formatOrUnknown(member.revision, String),
+    formatOrUnknown(member.dbSizeBytes, formatSize),
     member.clientUrl ?? member.peerUrl,
   ]);
   const zone = hasZones ? ['ZONE'] : [];
   const header = ['MEMBER', 'ROLE', 'HEALTH', ...zone, 'LAG', 'REVISION', 'DB SIZE', 'ADDRESS'];
-  const spare = ['DB SIZE', 'REVISION', 'LAG', 'ADDRESS'];
+  const droppableColumns = ['DB SIZE', 'REVISION', 'LAG', 'ADDRESS'];
   if (rows.length === 0) return [];
   const isOld = membersAgeMs !== null && membersAgeMs >= 10_000;
   const age = isOld ? [`(checked ${formatAge(membersAgeMs)} ago)`] : [];
-  return [...table(header, rows, spare), ...age];
+  return [...table(header, rows, droppableColumns), ...age];
 }
 
 /**
@@ -141,6 +145,6 @@ function waitLines(wait: WaitReport): string[] {
   ];
 }
 
-function known<T>(value: T | null, show: (value: T) => string): string {
+function formatOrUnknown<T>(value: T | null, show: (value: T) => string): string {
   return value === null ? '?' : show(value);
 }

@@ -1,5 +1,5 @@
 import type { SnapshotReport, StatusReport } from '../../../machines/status-report.ts';
-import { fits, maybeNumber, maybeText, type Shape } from '../client/shape.ts';
+import { matchesShape, maybeNumber, maybeText, type Shape } from '../client/shape.ts';
 
 const reason = { rule: maybeText, reason: 'text' } as const;
 
@@ -125,5 +125,5 @@ export const statusReport: Shape<StatusReport> = {
 
 /** Checks whether an answer is a status report. A newer e2d may send extra fields. */
 export function isStatusReport(value: unknown): value is StatusReport {
-  return fits<StatusReport>(value, statusReport);
+  return matchesShape<StatusReport>(value, statusReport);
 }

@@ -2,12 +2,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { MemberComparison } from '../../member/compare-members.ts';
 import { askMembers } from '../client/ask-reports.ts';
-import { askedNode } from '../client/asked-node.ts';
-import { mayAnswerLater } from '../client/control-client.ts';
+import { resolveTargetNode } from '../client/asked-node.ts';
+import { isTransientControlError } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { renderVerdict } from './compare.ts';
 
-const betweenChecksMs = 1_000;
+const pollIntervalMs = 1_000;
 /** Members learn of an election at different times, so a difference must persist. */
 const checksBeforeSplit = 3;
 
@@ -16,23 +16,23 @@ const checksBeforeSplit = 3;
  * An unresponsive member or e2d does not end the watch.
  */
 export async function watchCluster(invocation: Invocation): Promise<number> {
-  const { node, timeoutMs } = await askedNode(invocation);
+  const { node, timeoutMs } = await resolveTargetNode(invocation);
   let split = 0;
   for (;;) {
-    const found = await askMembers(node, { timeoutMs, isBrief: true }).catch(noAnswer);
+    const found = await askMembers(node, { timeoutMs, isBrief: true }).catch(ignoreTransient);
     const isSplit = found !== null && found.differences.length > 0;
     split = isSplit ? split + 1 : 0;
     if (isSplit && split >= checksBeforeSplit) {
       invocation.terminal.out(renderVerdict(found));
       return 1;
     }
-    await pause(betweenChecksMs);
+    await pause(pollIntervalMs);
   }
 }
 
-function noAnswer(problem: unknown): MemberComparison | null {
+function ignoreTransient(problem: unknown): MemberComparison | null {
   // An e2d whose etcd has stopped, as after leaving the cluster, refuses requests that need etcd.
   const isRefused = problem instanceof E2dError && problem.code === 'E2D_CONTROL_REFUSED';
-  if (isRefused || mayAnswerLater(problem)) return null;
+  if (isRefused || isTransientControlError(problem)) return null;
   throw problem;
 }

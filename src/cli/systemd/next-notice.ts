@@ -1,17 +1,17 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import { oneLineStatus } from '../status/render.ts';
 
 /** The last notification sent to systemd, with its monotonic time. */
-export interface Told {
+export interface LastNotification {
   readonly isReady: boolean;
   readonly words: string;
   readonly atMs: number;
 }
 
 /** The node state to report to systemd. */
-export interface Standing {
+export interface ServiceStatus {
   readonly serves: boolean;
   readonly words: string;
   /**
@@ -21,21 +21,21 @@ export interface Standing {
 }
 
 /** The states in which etcd is running and being probed. */
-const probed = ['starting', 'healthy', 'unhealthy'];
+const probedStates = ['starting', 'healthy', 'unhealthy'];
 const chartStalledAfterMs = 30_000;
 /** Each notification spawns a process, so changes are reported at most once a second. */
-const leastPauseMs = 1_000;
+const minIntervalMs = 1_000;
 
 /** Returns the state to report. `quietMs` is the time since the statechart's last step. */
-export function standingOf(status: StatusReport | E2dError, quietMs: number): Standing {
+export function serviceStatusOf(status: StatusReport | E2dError, quietMs: number): ServiceStatus {
   if (status instanceof E2dError) {
-    return { serves: false, words: harmless(status.message), isDeaf: false };
+    return { serves: false, words: sanitize(status.message), isDeaf: false };
   }
   const { state } = status.etcd;
   return {
     serves: state === 'healthy',
-    words: harmless(oneLineStatus(status)),
-    isDeaf: probed.includes(state) && quietMs > chartStalledAfterMs,
+    words: sanitize(oneLineStatus(status)),
+    isDeaf: probedStates.includes(state) && quietMs > chartStalledAfterMs,
   };
 }
 
@@ -44,15 +44,15 @@ export function standingOf(status: StatusReport | E2dError, quietMs: number): St
  * resets the watchdog unless `isDeaf` is set. systemd then restarts e2d, which reattaches to its
  * etcd.
  */
-export function nextNotice(
-  told: Told,
-  { serves, words, isDeaf }: Standing,
+export function nextNotification(
+  last: LastNotification,
+  { serves, words, isDeaf }: ServiceStatus,
   { nowMs, everyMs }: { readonly nowMs: number; readonly everyMs: number },
 ): readonly string[] {
-  const ageMs = nowMs - told.atMs;
-  const isReadyNow = serves && !told.isReady;
-  const isNew = withoutAges(words) !== withoutAges(told.words);
-  if (!isReadyNow && ageMs < everyMs && !(isNew && ageMs >= leastPauseMs)) return [];
+  const ageMs = nowMs - last.atMs;
+  const isReadyNow = serves && !last.isReady;
+  const isNew = withoutAges(words) !== withoutAges(last.words);
+  if (!isReadyNow && ageMs < everyMs && !(isNew && ageMs >= minIntervalMs)) return [];
   return [...(isReadyNow ? ['READY=1'] : []), `STATUS=${words}`, ...(isDeaf ? [] : ['WATCHDOG=1'])];
 }
 

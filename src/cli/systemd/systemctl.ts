@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { runProgram } from '../../etcd/binaries/run-program.ts';
+import { runBinary } from '../../etcd/binaries/run-program.ts';
 
 /** systemd kills a unit that does not stop well before this timeout. */
 const timeoutMs = 180_000;
@@ -14,7 +14,7 @@ export function hasSystemd(): boolean {
 export async function systemctl(args: readonly string[], signal: AbortSignal): Promise<string> {
   // Use a new session, because Ctrl-C reaches the whole terminal and would interrupt systemctl.
   const run = { args: ['--wait', 'systemctl', ...args], env: process.env, signal, timeoutMs };
-  const said = await runProgram('setsid', run).catch((cause) => {
+  const output = await runBinary('setsid', run).catch((cause) => {
     signal.throwIfAborted();
     throw new E2dError(`"systemctl ${args.join(' ')}" failed: ${textOf(cause)}`, {
       code: 'E2D_ADOPT_SYSTEMD',
@@ -22,7 +22,7 @@ export async function systemctl(args: readonly string[], signal: AbortSignal): P
       cause,
     });
   });
-  return said.trim();
+  return output.trim();
 }
 
 /** Returns a property of a unit, or an empty string if the unit does not exist. */

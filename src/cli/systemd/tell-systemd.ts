@@ -6,7 +6,7 @@ import { textOf } from '../../errors/e2d-error.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { NodeControl } from '../../node/control.ts';
 import { throttledLogger } from '../../runtime/tell-once.ts';
-import { nextNotice, standingOf, type Told } from './next-notice.ts';
+import { type LastNotification, nextNotification, serviceStatusOf } from './next-notice.ts';
 
 interface SystemdOptions {
   readonly env: NodeJS.ProcessEnv;
@@ -17,7 +17,7 @@ interface SystemdOptions {
 }
 
 /** Poll often during start-up, to report readiness promptly. Later updates can wait. */
-const lookEveryMs = { starting: 250, ready: 5_000 };
+const pollIntervalMs = { starting: 250, ready: 5_000 };
 const retryAfterMs = 10_000;
 const timeoutMs = 10_000;
 /** Without a watchdog, the status is still refreshed, because it contains ages. */
@@ -32,25 +32,29 @@ export function tellSystemd(
   { env, clock, log, complete }: SystemdOptions,
 ): { readonly stop: () => void } {
   const everyMs = Number(env['WATCHDOG_USEC'] ?? 0) / 2_000 || refreshEveryMs;
-  const warn = throttledLogger((sentence) => log.warn(sentence), clock);
-  let told: Told = { isReady: false, words: '', atMs: Number.NEGATIVE_INFINITY };
-  const look = async (signal: AbortSignal): Promise<number> => {
-    const standing = standingOf(node.status(), node.quietMs());
-    const now = { ...standing, words: complete(standing.words) };
+  const warn = throttledLogger((message) => log.warn(message), clock);
+  let last: LastNotification = { isReady: false, words: '', atMs: Number.NEGATIVE_INFINITY };
+  const poll = async (signal: AbortSignal): Promise<number> => {
+    const serviceStatus = serviceStatusOf(node.status(), node.quietMs());
+    const now = { ...serviceStatus, words: complete(serviceStatus.words) };
     const nowMs = clock.nowMs();
-    const notice = nextNotice(told, now, { nowMs, everyMs });
-    if (notice.length > 0) {
+    const notification = nextNotification(last, now, { nowMs, everyMs });
+    if (notification.length > 0) {
       try {
-        await promisify(execFile)('systemd-notify', notice, { env, signal, timeout: timeoutMs });
+        await promisify(execFile)('systemd-notify', notification, {
+          env,
+          signal,
+          timeout: timeoutMs,
+        });
       } catch (problem) {
         if (!signal.aborted) warn(`Cannot report the node's status to systemd: ${textOf(problem)}`);
         return retryAfterMs;
       }
       // With `isDeaf`, the notification did not reset the watchdog.
-      const atMs = now.isDeaf ? told.atMs : nowMs;
-      told = { isReady: told.isReady || now.serves, words: now.words, atMs };
+      const atMs = now.isDeaf ? last.atMs : nowMs;
+      last = { isReady: last.isReady || now.serves, words: now.words, atMs };
     }
-    return told.isReady ? lookEveryMs.ready : lookEveryMs.starting;
+    return last.isReady ? pollIntervalMs.ready : pollIntervalMs.starting;
   };
-  return startPolling(look, { clock, firstAfterMs: 0 });
+  return startPolling(poll, { clock, firstAfterMs: 0 });
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
-import { camelKeys, specMessage, text } from '../../backup/catalogue/backup-meta.ts';
+import { camelKeys, optionalString, specMessage } from '../../backup/catalogue/backup-meta.ts';
 
 /**
  * The formats in `control/` belong to etcd-manager, which rejects unknown fields. e2d rejects them
@@ -18,7 +18,7 @@ const nanoseconds = z
 
 export const clusterSpecSchema = z.preprocess(
   camelKeys,
-  z.strictObject({ memberCount: count, etcdVersion: text }),
+  z.strictObject({ memberCount: count, etcdVersion: optionalString }),
 );
 
 export const commandSchema = z.preprocess(
@@ -44,14 +44,14 @@ export const commandLineageSchema = ownerSchema.extend({
 });
 
 /** e2d's latest response to a command. */
-export const answerSchema = z.object({
+export const commandResponseSchema = z.object({
   version: z.literal(1),
   backup: z.string(),
   sentence: z.string(),
   answeredAt: z.iso.datetime(),
 });
 
-export type Answer = Omit<z.infer<typeof answerSchema>, 'version'>;
+export type CommandResponse = Omit<z.infer<typeof commandResponseSchema>, 'version'>;
 
 export function renderSpec(spec: ClusterSpec): string {
   return JSON.stringify(specMessage(spec), null, 2);

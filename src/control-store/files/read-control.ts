@@ -3,28 +3,28 @@ import type {
   ControlCommand,
   ControlFiles,
 } from '../../../machines/control-store/control-files.ts';
-import { ObjectReader, type Reading } from '../../backup/catalogue/object-reader.ts';
+import { ObjectReader, type ReadResult } from '../../backup/catalogue/object-reader.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../../backup/store/object-store.ts';
 import { storeError } from '../../backup/store/store-error.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 import {
-  type Answer,
-  answerSchema,
+  type CommandResponse,
   clusterSpecSchema,
   commandLineageSchema,
+  commandResponseSchema,
   commandSchema,
   ownerSchema,
 } from './control-messages.ts';
 
-export const controlFolder = 'control/';
-export const specKey = `${controlFolder}etcd-cluster-spec`;
-export const createdKey = `${controlFolder}etcd-cluster-created`;
-export const ownerKey = `${controlFolder}e2d.owner.json`;
-export const answerKey = `${controlFolder}e2d.answer.json`;
+export const controlDirectory = 'control/';
+export const specKey = `${controlDirectory}etcd-cluster-spec`;
+export const createdKey = `${controlDirectory}etcd-cluster-created`;
+export const ownerKey = `${controlDirectory}e2d.owner.json`;
+export const responseKey = `${controlDirectory}e2d.answer.json`;
 export const commandFile = '_command.json';
 
 /** The maximum number of commands per read. Each is removed once it has been answered. */
-const mostCommands = 100;
+const maxCommands = 100;
 
 /** Returns the key of the file in which e2d adds details that the command format cannot hold. */
 export function commandLineageKeyOf(commandKey: string): string {
@@ -33,10 +33,10 @@ export function commandLineageKeyOf(commandKey: string): string {
 
 /** Reads everything in `control/`, or rejects. It never returns a partial result (S1). */
 export async function readControl(objects: ObjectStore, bounds: Bounds): Promise<ControlFiles> {
-  const found = await objects.list(controlFolder, bounds);
-  const closed = found.find(({ problem }) => problem !== undefined);
-  if (closed !== undefined) {
-    const { key, problem: detail = '' } = closed;
+  const found = await objects.list(controlDirectory, bounds);
+  const inaccessible = found.find(({ problem }) => problem !== undefined);
+  if (inaccessible !== undefined) {
+    const { key, problem: detail = '' } = inaccessible;
     throw storeError('failed', { place: objects.place, doing: `list "${key}"`, detail });
   }
   const read = <Value>(object: StoredObject, schema: z.ZodType<Value>) =>
@@ -44,22 +44,22 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
     new ObjectReader(objects, schema).read(object, bounds);
   const spec = found.find(({ key }) => key === specKey);
   const specRead = spec && (await read(spec, clusterSpecSchema));
-  const problems = problemOf(specKey, specRead);
+  const problems = readProblems(specKey, specRead);
   const owner = found.find(({ key }) => key === ownerKey);
   const ownerRead = owner && (await read(owner, ownerSchema));
   const commands: ControlCommand[] = [];
   const files = found.filter(({ key }) => key.endsWith(`/${commandFile}`));
-  for (const object of files.slice(0, mostCommands)) {
+  for (const object of files.slice(0, maxCommands)) {
     const { key } = object;
     const reading = await read(object, commandSchema);
-    for (const problem of problemOf(key, reading)) problems.push(problem);
+    for (const problem of readProblems(key, reading)) problems.push(problem);
     if (!reading.ok) continue;
     const { timestamp, restoreBackup } = reading.value;
     const { backup, clusterSpec = null } = restoreBackup;
-    const word = found.find((one) => one.key === commandLineageKeyOf(key));
-    const wordRead = word && (await read(word, commandLineageSchema));
-    const isMeant = wordRead?.ok && wordRead.value.backup === backup;
-    const lineage = isMeant ? wordRead.value.lineage : null;
+    const lineageFile = found.find((one) => one.key === commandLineageKeyOf(key));
+    const lineageRead = lineageFile && (await read(lineageFile, commandLineageSchema));
+    const matchesCommand = lineageRead?.ok && lineageRead.value.backup === backup;
+    const lineage = matchesCommand ? lineageRead.value.lineage : null;
     commands.push({ key, backup, timestamp, clusterSpec, lineage });
   }
   return {
@@ -72,10 +72,13 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
 }
 
 /** Returns e2d's latest response to a command, or null. */
-export async function readAnswer(objects: ObjectStore, bounds: Bounds): Promise<Answer | null> {
-  const [object] = await objects.list(answerKey, bounds);
+export async function readCommandResponse(
+  objects: ObjectStore,
+  bounds: Bounds,
+): Promise<CommandResponse | null> {
+  const [object] = await objects.list(responseKey, bounds);
   if (object === undefined) return null;
-  const reading = await new ObjectReader(objects, answerSchema).read(object, bounds);
+  const reading = await new ObjectReader(objects, commandResponseSchema).read(object, bounds);
   return reading.ok ? reading.value : null;
 }
 
@@ -85,8 +88,8 @@ function byTime(a: ControlCommand, b: ControlCommand): number {
   return one < other ? -1 : 1;
 }
 
-function problemOf(key: string, reading: Reading<unknown> | undefined): string[] {
+function readProblems(key: string, reading: ReadResult<unknown> | undefined): string[] {
   if (reading === undefined || reading.ok) return [];
   const problem = reading.problem.replace('what e2d writes', 'what etcd-manager writes');
-  return [harmless(`${key} ${problem}`)];
+  return [sanitize(`${key} ${problem}`)];
 }

@@ -2,14 +2,14 @@ import type { ClusterSpec, ControlCommand } from '../../../machines/control-stor
 import type { Bounds, ObjectStore } from '../../backup/store/object-store.ts';
 import { textBody } from '../../backup/store/source.ts';
 import { isAlreadyExistsError } from '../../backup/store/store-error.ts';
-import { type Answer, renderCommand, renderSpec } from './control-messages.ts';
+import { type CommandResponse, renderCommand, renderSpec } from './control-messages.ts';
 import {
-  answerKey,
   commandFile,
   commandLineageKeyOf,
-  controlFolder,
+  controlDirectory,
   createdKey,
   ownerKey,
+  responseKey,
   specKey,
 } from './read-control.ts';
 
@@ -19,10 +19,10 @@ export function writeSpec(objects: ObjectStore, spec: ClusterSpec, bounds: Bound
 
 /** Records which cluster applies the control files. */
 export function writeOwner(objects: ObjectStore, lineage: string, bounds: Bounds): Promise<void> {
-  return objects.replace(ownerKey, ownFile({ lineage }), bounds);
+  return objects.replace(ownerKey, renderE2dFile({ lineage }), bounds);
 }
 
-function ownFile(content: object): string {
+function renderE2dFile(content: object): string {
   return JSON.stringify({ version: 1, ...content });
 }
 
@@ -34,28 +34,28 @@ export function markCreated(objects: ObjectStore, now: Date, bounds: Bounds): Pr
 /** Appends a command to the queue, and returns it. */
 export async function addCommand(
   objects: ObjectStore,
-  given: Omit<ControlCommand, 'key' | 'timestamp'> & { readonly now: Date },
+  request: Omit<ControlCommand, 'key' | 'timestamp'> & { readonly now: Date },
   bounds: Bounds,
 ): Promise<ControlCommand> {
-  const { now, ...command } = given;
+  const { now, ...command } = request;
   const timestamp = nanosecondsOf(now);
-  const second = `${now.toISOString().slice(0, 19)}Z`;
+  const timeToSecond = `${now.toISOString().slice(0, 19)}Z`;
   for (let sequence = 0; ; sequence += 1) {
-    const key = `${controlFolder}${second}-${String(sequence).padStart(6, '0')}/${commandFile}`;
+    const key = `${controlDirectory}${timeToSecond}-${String(sequence).padStart(6, '0')}/${commandFile}`;
     try {
       const { lineage, backup } = command;
       // Write this first, so that any reader of the command also sees its lineage.
       if (lineage !== null) {
         await objects.create(
           commandLineageKeyOf(key),
-          textBody(ownFile({ lineage, backup })),
+          textBody(renderE2dFile({ lineage, backup })),
           bounds,
         );
       }
       await objects.create(key, textBody(renderCommand({ ...command, timestamp })), bounds);
       return { ...command, key, timestamp };
-    } catch (problem) {
-      if (!isAlreadyExistsError(problem)) throw problem;
+    } catch (error) {
+      if (!isAlreadyExistsError(error)) throw error;
     }
   }
 }
@@ -71,9 +71,13 @@ export async function removeCommand(
 }
 
 /** Records the outcome of a command, for operators who have access only to the backup store. */
-export function writeAnswer(objects: ObjectStore, answer: Answer, bounds: Bounds): Promise<void> {
-  const content = JSON.stringify({ version: 1, ...answer }, null, 2);
-  return objects.replace(answerKey, `${content}\n`, bounds);
+export function writeCommandResponse(
+  objects: ObjectStore,
+  response: CommandResponse,
+  bounds: Bounds,
+): Promise<void> {
+  const content = JSON.stringify({ version: 1, ...response }, null, 2);
+  return objects.replace(responseKey, `${content}\n`, bounds);
 }
 
 function nanosecondsOf(now: Date): string {

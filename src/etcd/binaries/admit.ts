@@ -9,7 +9,7 @@ import { readBinaryVersion } from './probe-binaries.ts';
 
 const workPrefix = '.installing-';
 const abandonedAfterMs = 24 * 3600 * 1000;
-const programs = ['etcd', 'etcdctl', 'etcdutl'];
+const binaryNames = ['etcd', 'etcdctl', 'etcdutl'];
 
 /**
  * Gives `use` a work directory and always removes it afterwards. It is inside the cache, so that a
@@ -30,7 +30,7 @@ export async function withWorkDir<T>(
 async function makeWorkDir(cacheDir: string): Promise<string> {
   try {
     await makePublicDirectory(cacheDir);
-    await sweepAbandoned(cacheDir);
+    await removeAbandoned(cacheDir);
     return await mkdtemp(join(cacheDir, workPrefix));
   } catch (cause) {
     throw new E2dError(`Cannot write to the etcd cache ${cacheDir}: ${textOf(cause)}.`, {
@@ -48,11 +48,12 @@ async function makeWorkDir(cacheDir: string): Promise<string> {
 async function makePublicDirectory(path: string): Promise<void> {
   const first = await mkdir(path, { recursive: true });
   if (first === undefined) return;
-  for (let made = path; made.length >= first.length; made = dirname(made)) await chmod(made, 0o755);
+  for (let created = path; created.length >= first.length; created = dirname(created))
+    await chmod(created, 0o755);
 }
 
 /** Removes work directories older than a day. Only a killed installation leaves one behind. */
-async function sweepAbandoned(cacheDir: string): Promise<void> {
+async function removeAbandoned(cacheDir: string): Promise<void> {
   for (const name of await readdir(cacheDir)) {
     if (!name.startsWith(workPrefix)) continue;
     const path = join(cacheDir, name);
@@ -61,7 +62,7 @@ async function sweepAbandoned(cacheDir: string): Promise<void> {
   }
 }
 
-export interface Admission {
+export interface CacheInstall {
   readonly cacheDir: string;
   /** A directory inside a work directory, with `etcd`, `etcdctl` and optionally `etcdutl`. */
   readonly dir: string;
@@ -75,9 +76,9 @@ export interface Admission {
  * Moves unpacked binaries into the cache if they run on this machine. Several processes may do this
  * at once: the first rename wins and the others use its result.
  */
-export async function admitToCache(admission: Admission): Promise<EtcdBinaries> {
-  const { cacheDir, dir, version, source } = admission;
-  await verify(admission);
+export async function installToCache(install: CacheInstall): Promise<EtcdBinaries> {
+  const { cacheDir, dir, version, source } = install;
+  await verify(install);
   const manifest: Manifest = { version, source };
   const manifestPath = join(dir, manifestFile);
   await writeFile(manifestPath, `${JSON.stringify(manifest, null, 2)}\n`);
@@ -87,18 +88,18 @@ export async function admitToCache(admission: Admission): Promise<EtcdBinaries> 
   await syncFile(dir);
   await moveInto(dir, { cacheDir, version });
   await syncFile(cacheDir);
-  const admitted = await readCached(cacheDir, version);
-  if (admitted === null)
+  const installed = await readCached(cacheDir, version);
+  if (installed === null)
     throw new Error(`${join(cacheDir, version)} disappeared during the installation`);
-  return admitted;
+  return installed;
 }
 
-async function verify({ dir, version, signal }: Admission): Promise<void> {
-  const there = await readdir(dir);
+async function verify({ dir, version, signal }: CacheInstall): Promise<void> {
+  const names = await readdir(dir);
   for (const name of ['etcd', 'etcdctl']) {
-    if (!there.includes(name)) throw new Error(`the download does not contain ${name}`);
+    if (!names.includes(name)) throw new Error(`the download does not contain ${name}`);
   }
-  for (const name of programs) if (there.includes(name)) await chmod(join(dir, name), 0o755);
+  for (const name of binaryNames) if (names.includes(name)) await chmod(join(dir, name), 0o755);
   const actual = await readBinaryVersion(join(dir, 'etcd'), signal);
   if (actual !== version) throw new Error(`the download contains etcd ${actual}, not ${version}`);
 }

@@ -9,7 +9,7 @@ export interface AptSuite {
 const debianSuites = ['bullseye', 'bookworm', 'trixie', 'forky', 'sid'];
 const debianAliases = ['oldstable', 'stable', 'testing', 'unstable'];
 const ubuntuSuites = ['jammy', 'noble', 'plucky', 'questing', 'resolute', 'devel'];
-const additions = ['updates', 'security', 'backports'];
+const suiteSuffixes = ['updates', 'security', 'backports'];
 
 /** Reads /etc/os-release. */
 export function parseOsRelease(text: string): Map<string, string> {
@@ -26,7 +26,7 @@ export function parseOsRelease(text: string): Map<string, string> {
  * Vendor repositories may reuse the distribution's suite names, so mirrors that also offer updates
  * come first. Empty unless the machine is Debian-based.
  */
-export function suitesToAsk(
+export function suitesToSearch(
   sources: readonly AptSource[],
   osRelease: ReadonlyMap<string, string>,
 ): AptSuite[] {
@@ -46,7 +46,7 @@ export function suitesToAsk(
     .filter(({ suite }) => family.baseSuites.has(suite))
     .sort((a, b) => rank(a) - rank(b))
     .flatMap((base) => {
-      const added = additions.map((addition) => `${base.suite}-${addition}`);
+      const added = suiteSuffixes.map((suffix) => `${base.suite}-${suffix}`);
       const alongside = lines.filter(({ suite }) => added.includes(suite));
       const newer = newerSuites(base.suite, family.orders, family.newest);
       return [
@@ -67,15 +67,15 @@ interface Family {
 }
 
 function familyOf(osRelease: ReadonlyMap<string, string>): Family | null {
-  const kinship = `${osRelease.get('ID')} ${osRelease.get('ID_LIKE') ?? ''}`.split(' ');
+  const distroIds = `${osRelease.get('ID')} ${osRelease.get('ID_LIKE') ?? ''}`.split(' ');
   const codenames = ['VERSION_CODENAME', 'UBUNTU_CODENAME', 'DEBIAN_CODENAME']
     .map((name) => osRelease.get(name))
     .filter((codename) => codename !== undefined);
-  if (kinship.includes('ubuntu')) {
+  if (distroIds.includes('ubuntu')) {
     const baseSuites = new Set(codenames);
     return { component: 'universe', baseSuites, orders: [ubuntuSuites], newest: ['devel'] };
   }
-  if (!kinship.includes('debian')) return null;
+  if (!distroIds.includes('debian')) return null;
   const baseSuites = new Set([...codenames, 'sid', ...debianAliases]);
   const orders = [debianSuites, debianAliases];
   return { component: 'main', baseSuites, orders, newest: ['testing', 'unstable'] };

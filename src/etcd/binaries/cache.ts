@@ -19,8 +19,8 @@ export type Manifest = z.infer<typeof manifestSchema>;
 
 /** The cache has one subdirectory per version: `<cacheDir>/3.6.14/etcd`. */
 export function cacheDirOf(search: Pick<EtcdSearch, 'cacheDir' | 'env'>): string {
-  const named = search.cacheDir ?? search.env['E2D_ETCD_CACHE_DIR'];
-  if (named !== undefined && named !== '') return resolve(named);
+  const configured = search.cacheDir ?? search.env['E2D_ETCD_CACHE_DIR'];
+  if (configured !== undefined && configured !== '') return resolve(configured);
   const xdg = search.env['XDG_CACHE_HOME'] ?? '';
   const home = search.env['HOME'] || homedir();
   return join(isAbsolute(xdg) ? xdg : join(home, '.cache'), 'e2d', 'etcd');

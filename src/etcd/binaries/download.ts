@@ -17,12 +17,12 @@ export interface Download {
   readonly onBytes: (receivedBytes: number, totalBytes: number | null) => void;
 }
 
-const answerTimeoutMs = 5_000;
+const responseTimeoutMs = 5_000;
 const stallTimeoutDefaultMs = 20_000;
-const attemptsMax = 3;
+const maxAttempts = 3;
 const retryDelayMs = 500;
 /** All etcd archives are far smaller, so a larger response is something else. */
-const bytesMax = 200e6;
+const maxBytes = 200e6;
 
 /**
  * Downloads to a file and returns its SHA-256 in hex. An interrupted transfer is retried. A request
@@ -30,12 +30,12 @@ const bytesMax = 200e6;
  */
 export async function download(request: Download): Promise<string> {
   for (let attempt = 1; ; attempt += 1) {
-    const response = await ask(request);
+    const response = await sendRequest(request);
     try {
       return await receive(response, request);
     } catch (error) {
       request.signal.throwIfAborted();
-      if (attempt === attemptsMax) throw new Error(`the download failed: ${textOf(error)}`);
+      if (attempt === maxAttempts) throw new Error(`the download failed: ${textOf(error)}`);
       await delay(retryDelayMs * attempt * (0.5 + Math.random()), null, request);
     }
   }
@@ -47,9 +47,9 @@ interface Transfer {
   readonly abort: AbortController;
 }
 
-async function ask({ url, authorization, signal }: Download): Promise<Transfer> {
+async function sendRequest({ url, authorization, signal }: Download): Promise<Transfer> {
   const abort = new AbortController();
-  const tooSlow = setTimeout(() => abort.abort(), answerTimeoutMs);
+  const responseTimer = setTimeout(() => abort.abort(), responseTimeoutMs);
   const host = url.host;
   try {
     const headers = authorization === null ? {} : { authorization };
@@ -64,27 +64,27 @@ async function ask({ url, authorization, signal }: Download): Promise<Transfer> 
   } catch (error) {
     signal.throwIfAborted();
     if (abort.signal.aborted) {
-      throw new Error(`${host} did not answer within ${answerTimeoutMs / 1000} s`);
+      throw new Error(`${host} did not answer within ${responseTimeoutMs / 1000} s`);
     }
     const cause = error instanceof TypeError ? error.cause : undefined;
     throw cause === undefined ? error : new Error(`${host} is unreachable: ${textOf(cause)}`);
   } finally {
-    clearTimeout(tooSlow);
+    clearTimeout(responseTimer);
   }
 }
 
 async function receive({ body, totalBytes, abort }: Transfer, request: Download): Promise<string> {
   const hash = createHash('sha256');
-  const stalled = setTimeout(
+  const stallTimer = setTimeout(
     () => abort.abort(new Error('the transfer stalled')),
     request.stallTimeoutMs ?? stallTimeoutDefaultMs,
   );
   let receivedBytes = 0;
   async function* measured(chunks: AsyncIterable<Buffer>) {
     for await (const chunk of chunks) {
-      stalled.refresh();
+      stallTimer.refresh();
       receivedBytes += chunk.length;
-      if (receivedBytes > bytesMax) throw new Error(`the file is larger than ${bytesMax / 1e6} MB`);
+      if (receivedBytes > maxBytes) throw new Error(`the file is larger than ${maxBytes / 1e6} MB`);
       hash.update(chunk);
       request.onBytes(receivedBytes, totalBytes);
       yield chunk;
@@ -93,7 +93,7 @@ async function receive({ body, totalBytes, abort }: Transfer, request: Download)
   try {
     await pipeline(body, measured, createWriteStream(request.file), { signal: request.signal });
   } finally {
-    clearTimeout(stalled);
+    clearTimeout(stallTimer);
   }
   return hash.digest('hex');
 }

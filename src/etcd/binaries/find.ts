@@ -11,7 +11,7 @@ import { matchesPin, parseVersionPin, supportOf, type VersionPin } from './etcd-
 import { firstExecutable, readBinaryVersion } from './probe-binaries.ts';
 
 /** The result of a search: at most one etcd, and the reasons why other places gave none. */
-export interface EtcdFinding {
+export interface EtcdSearchResult {
   readonly binaries: EtcdBinaries | null;
   /** Why each place that was searched had no usable etcd. */
   readonly passedOver: readonly string[];
@@ -21,7 +21,7 @@ export interface EtcdFinding {
  * Looks for etcd in `--etcd-bin-dir`, in e2d's cache and on PATH, and installs nothing. An unusable
  * `--etcd-bin-dir` is an error, so that another binary is never silently used instead.
  */
-export async function findEtcd(search: EtcdSearch): Promise<EtcdFinding> {
+export async function findEtcd(search: EtcdSearch): Promise<EtcdSearchResult> {
   const pin = pinOf(search);
   const binDir = binDirOf(search);
   if (binDir !== null) {
@@ -41,8 +41,8 @@ export function pinOf({ version, env }: Pick<EtcdSearch, 'version' | 'env'>): Ve
 
 /** Returns the configured bin dir as an absolute path, or null. */
 export function binDirOf({ binDir, env }: Pick<EtcdSearch, 'binDir' | 'env'>): string | null {
-  const named = binDir ?? env['E2D_ETCD_BIN_DIR'] ?? '';
-  return named === '' ? null : resolve(named);
+  const configured = binDir ?? env['E2D_ETCD_BIN_DIR'] ?? '';
+  return configured === '' ? null : resolve(configured);
 }
 
 async function useBinDir(
@@ -69,9 +69,11 @@ function badBinDir(dir: string, reason: string): E2dError {
 export async function findOnPath(
   { env, signal }: Pick<EtcdSearch, 'env' | 'signal'>,
   pin: VersionPin | null,
-): Promise<EtcdFinding> {
-  const folders = (env['PATH'] ?? '').split(':').filter((folder) => folder.startsWith('/'));
-  const probe = await probeBinDirs(folders, 'path', signal);
+): Promise<EtcdSearchResult> {
+  const directories = (env['PATH'] ?? '')
+    .split(':')
+    .filter((directory) => directory.startsWith('/'));
+  const probe = await probeBinDirs(directories, 'path', signal);
   if (probe === null) return { binaries: null, passedOver: ['there is no etcd on PATH'] };
   if (typeof probe === 'string') return { binaries: null, passedOver: [`on PATH, ${probe}`] };
   if (matchesPin(probe.version, pin)) return { binaries: probe, passedOver: [] };
@@ -80,17 +82,17 @@ export async function findOnPath(
 
 /** Looks for etcd in directories. Returns null if there is none, or a reason if it is unusable. */
 async function probeBinDirs(
-  folders: readonly string[],
+  directories: readonly string[],
   origin: EtcdOrigin,
   signal: AbortSignal,
 ): Promise<EtcdBinaries | string | null> {
-  const etcd = await firstExecutable('etcd', folders);
+  const etcd = await firstExecutable('etcd', directories);
   if (etcd === null) return null;
   const dir = dirname(etcd);
-  const besideFirst = [dir, ...folders];
-  const etcdctl = await firstExecutable('etcdctl', besideFirst);
+  const searchPath = [dir, ...directories];
+  const etcdctl = await firstExecutable('etcdctl', searchPath);
   if (etcdctl === null) return `${etcd} exists but etcdctl is missing`;
-  const etcdutl = await firstExecutable('etcdutl', besideFirst);
+  const etcdutl = await firstExecutable('etcdutl', searchPath);
   try {
     const version = await readBinaryVersion(etcd, signal);
     if (supportOf(version) === 'refused') return `${etcd} is etcd ${version}, which is too old`;

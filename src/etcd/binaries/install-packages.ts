@@ -1,9 +1,9 @@
 import { mkdir, readdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { admitToCache, withWorkDir } from './admit.ts';
+import { installToCache, withWorkDir } from './admit.ts';
 import { type AptSource, parseDeb822Sources, parseOneLineSources } from './apt-sources.ts';
-import { type AptSuite, parseOsRelease, suitesToAsk } from './apt-suites.ts';
+import { type AptSuite, parseOsRelease, suitesToSearch } from './apt-suites.ts';
 import { readCached } from './cache.ts';
 import type { EtcdBinaries } from './etcd-binaries.ts';
 import {
@@ -15,7 +15,7 @@ import {
 } from './etcd-version.ts';
 import type { Installation } from './installation.ts';
 import { createPrivateApt, type PrivateApt } from './private-apt.ts';
-import { runProgram } from './run-program.ts';
+import { runBinary } from './run-program.ts';
 
 const unpackTimeoutMs = 60_000;
 
@@ -39,7 +39,7 @@ export async function installFromSuites(
 ): Promise<EtcdBinaries> {
   const { pin, signal, onProgress } = installation;
   const reasons: string[] = [];
-  const installFirst = async (from: readonly AptSuite[], accepts: Acceptance) => {
+  const installFirst = async (from: readonly AptSuite[], accepts: VersionFilter) => {
     for (const suite of from) {
       try {
         return await installFromSuite({ ...installation, suite, accepts });
@@ -54,13 +54,13 @@ export async function installFromSuites(
     return null;
   };
   const outdated = new Set<AptSuite>();
-  const wanted: Acceptance = (version, suite) => {
+  const isAcceptable: VersionFilter = (version, suite) => {
     if (pin !== null) return matchesPin(version, pin);
     if (supportOf(version) === 'end-of-life') outdated.add(suite);
     return supportOf(version) === 'supported';
   };
   const binaries =
-    (await installFirst(suites, wanted)) ??
+    (await installFirst(suites, isAcceptable)) ??
     (await installFirst(
       suites.filter((suite) => outdated.has(suite)),
       (version) => supportOf(version) === 'end-of-life',
@@ -69,7 +69,7 @@ export async function installFromSuites(
   return binaries;
 }
 
-type Acceptance = (version: EtcdVersion, suite: AptSuite) => boolean;
+type VersionFilter = (version: EtcdVersion, suite: AptSuite) => boolean;
 
 async function machineSuites(): Promise<AptSuite[]> {
   const osRelease = await readFile('/etc/os-release', 'utf8').catch(() => '');
@@ -79,7 +79,7 @@ async function machineSuites(): Promise<AptSuite[]> {
       .sort()
       .map((name) => readSources(join('/etc/apt/sources.list.d', name))),
   ]);
-  return suitesToAsk(sources.flat(), parseOsRelease(osRelease)).map((suite) => {
+  return suitesToSearch(sources.flat(), parseOsRelease(osRelease)).map((suite) => {
     // A code name alone means nothing to most users.
     const distribution = suite.sources[0]?.component === 'universe' ? 'Ubuntu' : 'Debian';
     return { ...suite, name: `${distribution} ${suite.name}` };
@@ -95,7 +95,7 @@ async function readSources(path: string): Promise<AptSource[]> {
 
 interface SuiteInstallation extends Installation {
   readonly suite: AptSuite;
-  readonly accepts: Acceptance;
+  readonly accepts: VersionFilter;
 }
 
 async function installFromSuite(installation: SuiteInstallation): Promise<EtcdBinaries> {
@@ -104,61 +104,68 @@ async function installFromSuite(installation: SuiteInstallation): Promise<EtcdBi
     onProgress({ kind: 'step', text: `Reading the package lists of ${suite.name}` });
     const apt = await createPrivateApt({ dir, sources: suite.sources, env, signal });
     await apt.update();
-    const offer = await chooseOffer(apt, (version) => installation.accepts(version, suite));
+    const offer = await chooseCandidate(apt, (version) => installation.accepts(version, suite));
     const cached = await readCached(cacheDir, offer.version);
     if (cached !== null) return cached;
     const text = `Downloading etcd-server and etcd-client ${offer.packageVersion} of ${suite.name}`;
     onProgress({ kind: 'step', text });
     const unpacked = await unpack(apt, { dir, offer, env, signal });
     const from = `packages etcd-server and etcd-client ${offer.packageVersion} of ${suite.name}`;
-    return admitToCache({ cacheDir, dir: unpacked, version: offer.version, source: from, signal });
+    return installToCache({
+      cacheDir,
+      dir: unpacked,
+      version: offer.version,
+      source: from,
+      signal,
+    });
   });
 }
 
-interface Offer {
+interface Candidate {
   readonly version: EtcdVersion;
   readonly packageVersion: string;
 }
 
-async function chooseOffer(
+async function chooseCandidate(
   apt: PrivateApt,
   accepts: (version: EtcdVersion) => boolean,
-): Promise<Offer> {
+): Promise<Candidate> {
   const servers = await apt.versionsOf('etcd-server');
   const clients = new Set(await apt.versionsOf('etcd-client'));
-  const offers: Offer[] = [];
+  const candidates: Candidate[] = [];
   for (const packageVersion of servers) {
     const version = parseEtcdVersion(packageVersion);
-    if (version !== null && clients.has(packageVersion)) offers.push({ version, packageVersion });
+    if (version !== null && clients.has(packageVersion))
+      candidates.push({ version, packageVersion });
   }
-  if (offers.length === 0)
+  if (candidates.length === 0)
     throw new Error('no matching etcd-server and etcd-client packages are available');
-  const newest = offers
+  const newest = candidates
     .filter(({ version }) => accepts(version))
     .sort((a, b) => compareVersions(b.version, a.version))[0];
   if (newest !== undefined) return newest;
-  throw new Error(`only etcd ${offers.map(({ version }) => version).join(', ')} is available`);
+  throw new Error(`only etcd ${candidates.map(({ version }) => version).join(', ')} is available`);
 }
 
 interface Unpacking extends Pick<Installation, 'env' | 'signal'> {
   readonly dir: string;
-  readonly offer: Offer;
+  readonly offer: Candidate;
 }
 
 /** Returns a directory that contains only the binaries. */
 async function unpack(apt: PrivateApt, { dir, offer, env, signal }: Unpacking): Promise<string> {
   const archives = join(dir, 'packages');
-  const [root, programs] = [join(dir, 'root'), join(dir, 'programs')];
-  for (const folder of [archives, root, programs]) await mkdir(folder);
+  const [root, binariesDir] = [join(dir, 'root'), join(dir, 'programs')];
+  for (const directory of [archives, root, binariesDir]) await mkdir(directory);
   const names = ['etcd-server', 'etcd-client'].map((name) => `${name}=${offer.packageVersion}`);
   await apt.download(names, archives);
   for (const name of await readdir(archives)) {
     const args = ['-x', join(archives, name), root];
-    await runProgram('dpkg-deb', { args, env, signal, timeoutMs: unpackTimeoutMs });
+    await runBinary('dpkg-deb', { args, env, signal, timeoutMs: unpackTimeoutMs });
   }
   const bin = join(root, 'usr', 'bin');
   for (const name of await readdir(bin)) {
-    if (/^etcd(ctl|utl)?$/.test(name)) await rename(join(bin, name), join(programs, name));
+    if (/^etcd(ctl|utl)?$/.test(name)) await rename(join(bin, name), join(binariesDir, name));
   }
-  return programs;
+  return binariesDir;
 }

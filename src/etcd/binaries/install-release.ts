@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { admitToCache, withWorkDir } from './admit.ts';
+import { installToCache, withWorkDir } from './admit.ts';
 import { download } from './download.ts';
 import type { EtcdBinaries } from './etcd-binaries.ts';
 import type { Installation } from './installation.ts';
 import type { EtcdRelease } from './releases.ts';
-import { runProgram } from './run-program.ts';
+import { runBinary } from './run-program.ts';
 
 const unpackTimeoutMs = 60_000;
 
@@ -26,16 +26,16 @@ export async function installRelease(
       onProgress({ kind: 'download', what, receivedBytes, totalBytes });
     const { url, authorization } = release;
     const sha256 = await download({ url, authorization, file, signal, onBytes });
-    if (sha256 !== release.sha256) throw wrongChecksum(release, sha256);
+    if (sha256 !== release.sha256) throw checksumError(release, sha256);
     const members = ['etcd', 'etcdctl', 'etcdutl'].map((name) => `${folder}/${name}`);
     const args = ['-xzf', file, '-C', workDir, '--no-same-owner', ...members];
-    await runProgram('tar', { args, env, signal, timeoutMs: unpackTimeoutMs });
+    await runBinary('tar', { args, env, signal, timeoutMs: unpackTimeoutMs });
     const dir = join(workDir, folder);
-    return admitToCache({ cacheDir, dir, version, source: 'official release', signal });
+    return installToCache({ cacheDir, dir, version, source: 'official release', signal });
   });
 }
 
-function wrongChecksum({ url, sha256 }: EtcdRelease, actual: string): E2dError {
+function checksumError({ url, sha256 }: EtcdRelease, actual: string): E2dError {
   return new E2dError(
     `${url.href} has SHA-256 ${actual}, expected ${sha256}. The download is corrupt or not ` +
       'authentic.',

@@ -24,13 +24,13 @@ export interface EtcdInstallOptions extends Omit<EtcdSearch, 'binDir'> {
 export async function installEtcd(options: EtcdInstallOptions): Promise<EtcdBinaries> {
   const pin = pinOf(options);
   const { env, signal, onProgress } = options;
-  if (pin !== null) refuseUnsupported(pin);
+  if (pin !== null) assertSupported(pin);
   const installation = { pin, cacheDir: cacheDirOf(options), env, signal, onProgress };
   const release = chooseRelease(pin, { env });
-  const wanted = release?.version ?? pin?.text;
+  const desiredVersion = release?.version ?? pin?.text;
   const cached = await readCache(installation.cacheDir);
-  const already = cached.find(({ version }) => version === wanted);
-  if (already !== undefined) return already;
+  const cachedMatch = cached.find(({ version }) => version === desiredVersion);
+  if (cachedMatch !== undefined) return cachedMatch;
 
   const reasons = [...(options.passedOver ?? [])];
   for (const { source, install } of installMethods(installation, release)) {
@@ -69,7 +69,7 @@ function installMethods(
   ];
 }
 
-function refuseUnsupported(pin: VersionPin): void {
+function assertSupported(pin: VersionPin): void {
   if (supportOf(`${pin.major}.${pin.minor}.${pin.patch ?? 0}`) !== 'refused') return;
   throw new E2dError(`etcd ${pin.text} is not supported.`, {
     code: 'E2D_ETCD_VERSION',

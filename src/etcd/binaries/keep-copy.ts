@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { chmod, copyFile, mkdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { syncFile, syncFolder } from '../../files/sync-folder.ts';
+import { syncDirectory, syncFile } from '../../files/sync-folder.ts';
 import { freeBytesIn } from '../../preflight/free-space.ts';
 import { ensureDataDir } from '../data-dir/ensure-data-dir.ts';
 import { firstExecutable, readBinaryVersion } from './probe-binaries.ts';
@@ -26,7 +26,7 @@ export async function keepCopy(request: CopyRequest, signal: AbortSignal): Promi
   const { version, etcd, tools, target, temporary } = request;
   await ensureDataDir(dirname(target));
   await rm(temporary, { recursive: true, force: true });
-  await refuseFullDisk(dirname(target), [etcd, ...tools]);
+  await assertFreeSpace(dirname(target), [etcd, ...tools]);
   try {
     await mkdir(temporary, { mode: 0o700 });
     await copyExecutable(etcd, join(temporary, 'etcd'));
@@ -37,14 +37,14 @@ export async function keepCopy(request: CopyRequest, signal: AbortSignal): Promi
       signal.throwIfAborted();
       await copyExecutable(tool, join(temporary, basename(tool)));
     }
-    await syncFolder(temporary);
+    await syncDirectory(temporary);
     await publish(temporary, target);
   } finally {
     await rm(temporary, { recursive: true, force: true });
   }
 }
 
-async function refuseFullDisk(directory: string, files: readonly string[]): Promise<void> {
+async function assertFreeSpace(directory: string, files: readonly string[]): Promise<void> {
   const sizes = await Promise.all(files.map(async (file) => (await stat(file)).size));
   const neededBytes = sizes.reduce((sum, size) => sum + size, reservedBytes);
   const freeBytes = await freeBytesIn(directory);
@@ -67,5 +67,5 @@ async function publish(temporary: string, target: string): Promise<void> {
     await rm(target, { recursive: true, force: true });
     await rename(temporary, target);
   }
-  await syncFolder(dirname(target));
+  await syncDirectory(dirname(target));
 }

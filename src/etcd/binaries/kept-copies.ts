@@ -53,14 +53,14 @@ export function isKeptCopy(exe: string): boolean {
  * keeps them off etcd's disk, or into the state directory if the cache cannot be used.
  */
 export class KeptCopies {
-  readonly #record: string;
-  readonly #places: readonly string[];
+  readonly #recordPath: string;
+  readonly #directories: readonly string[];
   readonly #temporaryName: string;
   readonly #marker: string;
 
   constructor({ stateDir, cacheDir }: Readonly<Record<'stateDir' | 'cacheDir', string>>) {
-    this.#record = join(stateDir, 'kept-etcd.json');
-    this.#places = [cacheDir, stateDir].map((dir) => join(dir, directoryName));
+    this.#recordPath = join(stateDir, 'kept-etcd.json');
+    this.#directories = [cacheDir, stateDir].map((dir) => join(dir, directoryName));
     const node = createHash('sha256').update(stateDir).digest('hex').slice(0, 16);
     this.#temporaryName = `.${node}`;
     this.#marker = `${markerPrefix}${node}`;
@@ -68,7 +68,7 @@ export class KeptCopies {
 
   /** Lists this node's copies, newest first. A damaged record counts as empty. */
   async list(): Promise<readonly KeptCopy[]> {
-    const text = await readSmallFile(this.#record).catch(() => '');
+    const text = await readSmallFile(this.#recordPath).catch(() => '');
     return recordSchema.safeParse(jsonOrNull(text)).data?.copies ?? [];
   }
 
@@ -100,14 +100,14 @@ export class KeptCopies {
     // The copy is usable without a marker, for example in a cache that has become read-only.
     await writeFile(join(dir, this.#marker), '', { mode: 0o600 }).catch(() => undefined);
     if (JSON.stringify(newest) === JSON.stringify(before[0])) return;
-    await writeFileAtomically(this.#record, `${JSON.stringify({ copies })}\n`);
+    await writeFileAtomically(this.#recordPath, `${JSON.stringify({ copies })}\n`);
     await this.#prune(copies);
   }
 
   /** Releases the copies that this node no longer lists, and removes those that no node uses. */
   async #prune(listed: readonly KeptCopy[]): Promise<void> {
-    for (const place of this.#places) {
-      for (const dir of (await namesIn(place)).map((name) => join(place, name))) {
+    for (const directory of this.#directories) {
+      for (const dir of (await namesIn(directory)).map((name) => join(directory, name))) {
         if (listed.some((copy) => copy.dir === dir)) continue;
         if (!(await namesIn(dir)).includes(this.#marker)) continue;
         await rm(join(dir, this.#marker), { force: true });
@@ -125,7 +125,9 @@ export class KeptCopies {
     for (const etcd of [`/proc/${pid}/exe`, exe]) {
       const found = await stat(etcd).catch(() => null);
       if (found === null) continue;
-      const targets = this.#places.map((place) => join(place, `${version}-${found.size}`));
+      const targets = this.#directories.map((directory) =>
+        join(directory, `${version}-${found.size}`),
+      );
       for (const target of targets) {
         if ((await firstExecutable('etcd', [target])) !== null) return target;
       }

@@ -24,17 +24,17 @@ export interface EtcdListing {
  */
 export async function listEtcd(search: EtcdSearch): Promise<EtcdListing> {
   const problems: string[] = [];
-  const note = (error: unknown): null => {
+  const recordError = (error: unknown): null => {
     search.signal.throwIfAborted();
     if (!(error instanceof E2dError)) throw error;
     problems.push(textOf(error));
     return null;
   };
   const cacheDir = cacheDirOf(search);
-  const chosen = await findEtcd(search).catch(note);
-  const named = binDirOf(search) === null ? null : (chosen?.binaries ?? null);
+  const chosen = await findEtcd(search).catch(recordError);
+  const fromBinDir = binDirOf(search) === null ? null : (chosen?.binaries ?? null);
   const onPath = await findOnPath(search, null);
-  const all = [named, ...(await readCache(cacheDir)), onPath.binaries];
+  const all = [fromBinDir, ...(await readCache(cacheDir)), onPath.binaries];
   const found = all
     .filter((binaries) => binaries !== null)
     .map((binaries) => ({ ...binaries, selected: isSame(binaries, chosen?.binaries ?? null) }));

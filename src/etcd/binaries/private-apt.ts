@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type AptSourceLine, formatSource } from './apt-sources.ts';
-import { runProgram } from './run-program.ts';
+import { runBinary } from './run-program.ts';
 
 /** Runs apt in private directories. It needs no root and does not change the machine's packages. */
 export interface PrivateApt {
@@ -27,10 +27,10 @@ const lookupTimeoutMs = 30_000;
 
 export async function createPrivateApt(options: PrivateAptOptions): Promise<PrivateApt> {
   const { dir, signal } = options;
-  const config = await layOut(options);
+  const config = await writeAptConfig(options);
   const env = { ...options.env, LC_ALL: 'C' };
-  const run = (program: string, args: readonly string[], timeoutMs: number, cwd = dir) =>
-    runProgram(program, { args: ['-c', config, ...args], env, signal, timeoutMs, cwd });
+  const run = (binary: string, args: readonly string[], timeoutMs: number, cwd = dir) =>
+    runBinary(binary, { args: ['-c', config, ...args], env, signal, timeoutMs, cwd });
   return {
     async update() {
       await run('apt-get', ['-q', 'update'], updateTimeoutMs);
@@ -47,9 +47,9 @@ export async function createPrivateApt(options: PrivateAptOptions): Promise<Priv
 }
 
 /** Creates the directories and the configuration, which apt reads after the machine's own. */
-async function layOut({ dir, sources }: PrivateAptOptions): Promise<string> {
-  for (const folder of ['state/lists/partial', 'cache/archives/partial', 'sources']) {
-    await mkdir(join(dir, folder), { recursive: true });
+async function writeAptConfig({ dir, sources }: PrivateAptOptions): Promise<string> {
+  for (const directory of ['state/lists/partial', 'cache/archives/partial', 'sources']) {
+    await mkdir(join(dir, directory), { recursive: true });
   }
   await writeFile(join(dir, 'sources', 'etcd.sources'), sources.map(formatSource).join('\n'));
   const settings = {

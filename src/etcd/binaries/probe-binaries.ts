@@ -2,17 +2,17 @@ import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type EtcdVersion, parseEtcdVersion } from './etcd-version.ts';
-import { runProgram } from './run-program.ts';
+import { runBinary } from './run-program.ts';
 
 const versionTimeoutMs = 15_000;
 
 /** Returns the first executable file with that name in the directories, or null. */
 export async function firstExecutable(
   name: string,
-  folders: readonly string[],
+  directories: readonly string[],
 ): Promise<string | null> {
-  for (const folder of folders) {
-    const path = join(folder, name);
+  for (const directory of directories) {
+    const path = join(directory, name);
     if (await isExecutable(path)) return path;
   }
   return null;
@@ -31,7 +31,7 @@ async function isExecutable(path: string): Promise<boolean> {
 /** Runs `etcd --version`. Throws when the file does not run here or prints no version. */
 export async function readBinaryVersion(etcd: string, signal: AbortSignal): Promise<EtcdVersion> {
   const run = { args: ['--version'], env: {}, signal, timeoutMs: versionTimeoutMs };
-  const output = await runProgram(etcd, run);
+  const output = await runBinary(etcd, run);
   const version = parseEtcdVersion(/^etcd Version: (\S+)/m.exec(output)?.[1] ?? '');
   if (version === null) throw new Error(`${etcd} --version did not print an etcd version`);
   return version;

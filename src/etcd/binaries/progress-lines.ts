@@ -22,7 +22,7 @@ export function progressLines({ isTerminal, write }: ProgressLinesOptions): OnPr
     }
     if (drawing) write('\n');
     drawing = false;
-    write(`${sentenceOf(progress)}\n`);
+    write(`${messageOf(progress)}\n`);
   };
 }
 
@@ -58,7 +58,7 @@ function amountOf({ receivedBytes, totalBytes }: Download): string {
   return `${percent} % of ${(totalBytes / 1e6).toFixed(1)} MB`;
 }
 
-function sentenceOf(progress: Exclude<EtcdInstallProgress, Download>): string {
+function messageOf(progress: Exclude<EtcdInstallProgress, Download>): string {
   switch (progress.kind) {
     case 'step':
       return progress.text;

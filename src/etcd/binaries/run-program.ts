@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { basename } from 'node:path';
 
-export interface ProgramRun {
+export interface RunBinaryOptions {
   readonly args: readonly string[];
   /** The binary is looked up on this environment's PATH. */
   readonly env: NodeJS.ProcessEnv;
@@ -10,21 +10,21 @@ export interface ProgramRun {
   readonly cwd?: string;
 }
 
-const outputBytesMax = 1024 * 1024;
+const maxOutputBytes = 1024 * 1024;
 
 /**
  * Runs a binary and returns its stdout. Rejects with a one-line message, which includes the last
  * line of stderr, if the binary cannot be started, fails or times out.
  */
-export async function runProgram(program: string, run: ProgramRun): Promise<string> {
+export async function runBinary(binary: string, run: RunBinaryOptions): Promise<string> {
   run.signal.throwIfAborted();
   const { env, signal, cwd, timeoutMs: timeout } = run;
   return new Promise((resolve, reject) => {
-    const options = { env, signal, cwd, timeout, maxBuffer: outputBytesMax };
-    const child = execFile(program, run.args, options, (error, stdout, stderr) => {
+    const options = { env, signal, cwd, timeout, maxBuffer: maxOutputBytes };
+    const child = execFile(binary, run.args, options, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);
       else if (signal.aborted) reject(signal.reason);
-      else reject(new Error(failureOf(program, { error, stderr, timeoutMs: timeout })));
+      else reject(new Error(failureOf(binary, { error, stderr, timeoutMs: timeout })));
     });
     child.stdin?.end();
   });
@@ -37,10 +37,10 @@ interface Failure {
 }
 
 function failureOf(path: string, { error, stderr, timeoutMs }: Failure): string {
-  const program = basename(path);
-  if (error.code === 'ENOENT') return `${program} was not found`;
-  if (error.killed === true) return `${program} did not finish within ${timeoutMs / 1000} s`;
+  const binary = basename(path);
+  if (error.code === 'ENOENT') return `${binary} was not found`;
+  if (error.killed === true) return `${binary} did not finish within ${timeoutMs / 1000} s`;
   const lastLine = stderr.trim().split('\n').at(-1) ?? '';
   const reason = lastLine === '' ? error.message.split('\n')[0] : lastLine.slice(0, 300);
-  return `${program} failed (${String(error.code ?? 'no exit code')}): ${reason}`;
+  return `${binary} failed (${String(error.code ?? 'no exit code')}): ${reason}`;
 }

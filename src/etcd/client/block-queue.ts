@@ -29,11 +29,11 @@ export class BlockQueue {
     this.#options = options;
   }
 
-  put(piece: Uint8Array, start: number, end: number): void {
+  put(chunk: Uint8Array, start: number, end: number): void {
     let at = start;
     while (at < end) {
       const stop = Math.min(end, at + blockBytes - this.#filled);
-      this.#filling.set(piece.subarray(at, stop), this.#filled);
+      this.#filling.set(chunk.subarray(at, stop), this.#filled);
       this.#filled += stop - at;
       at = stop;
       if (this.#filled === blockBytes) this.#flush();
@@ -49,7 +49,7 @@ export class BlockQueue {
     this.#end = { problem };
     if (problem === null) this.#flush();
     else this.#blocks.length = 0;
-    this.#wakeTaker();
+    this.#wakeReader();
   }
 
   /** Returns the next block, or null at the end. Throws the error that ended the queue. */
@@ -80,10 +80,10 @@ export class BlockQueue {
       this.#isFull = true;
       this.#options.onFull();
     }
-    this.#wakeTaker();
+    this.#wakeReader();
   }
 
-  #wakeTaker(): void {
+  #wakeReader(): void {
     this.#wake?.();
     this.#wake = null;
   }

@@ -2,7 +2,7 @@ import { rootCertificates } from 'node:tls';
 import type { CallOptions as GrpcCallOptions, Interceptor } from '@grpc/grpc-js';
 import type { Etcd3 } from 'etcd3';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdFault, faultAt, toEtcdFault } from './etcd-fault.ts';
+import { EtcdFault, errorAtEndpoint, toEtcdFault } from './etcd-fault.ts';
 import { type Etcd3Vendor, loadEtcd3 } from './load-etcd3.ts';
 
 /** PEM data. Without `ca`, Node's default CAs are trusted. */
@@ -34,7 +34,7 @@ export interface ConnectionOptions {
   /**
    * Called for every failed call, because an operator may need to see errors that callers ignore.
    */
-  readonly onFault?: (fault: EtcdFault) => void;
+  readonly onFault?: (error: EtcdFault) => void;
   /** The default timeout of a call. */
   readonly timeoutMs?: number;
 }
@@ -60,9 +60,9 @@ export interface DialTarget {
   readonly servername?: string;
 }
 
-export function placeOf(url: string, { dialled }: ConnectionOptions): DialTarget {
-  const place = dialled?.get(url);
-  return place === undefined ? { url } : { url: place, servername: new URL(url).hostname };
+export function dialTargetOf(url: string, { dialled }: ConnectionOptions): DialTarget {
+  const dialUrl = dialled?.get(url);
+  return dialUrl === undefined ? { url } : { url: dialUrl, servername: new URL(url).hostname };
 }
 
 /** A restarted member is reached again within half a second, however long it was down. */
@@ -93,9 +93,9 @@ export class Connection {
   readonly #closing = new AbortController();
   #client: Etcd3 | undefined;
   #dials = 0;
-  #shown: EndpointTls | undefined;
+  #tlsInUse: EndpointTls | undefined;
   /** The time of the last answer from etcd, or of the last dial when that was later. */
-  #heardAtMs = 0;
+  #lastResponseAtMs = 0;
 
   constructor(url: string, options: ConnectionOptions) {
     this.#url = url;
@@ -122,30 +122,30 @@ export class Connection {
 
   async #call<T>(rpc: Rpc<T>, options: CallOptions, leader: boolean): Promise<T> {
     const { signal, timeoutMs } = options;
-    const cancels = [this.#closing.signal, ...(signal === undefined ? [] : [signal])];
-    const aborted = () => cancels.some((cancel) => cancel.aborted);
+    const signals = [this.#closing.signal, ...(signal === undefined ? [] : [signal])];
+    const aborted = () => signals.some((cancel) => cancel.aborted);
     const vendor = await loadEtcd3();
     if (aborted()) throw this.#aborted();
     const deadline = Date.now() + (timeoutMs ?? this.#options.timeoutMs ?? defaultTimeoutMs);
-    const client = this.#upToDate() ?? this.#dial(vendor);
+    const client = this.#currentClient() ?? this.#dial(vendor);
     try {
       const token = this.#options.token?.() ?? null;
-      const interceptors = [bound(vendor, cancels, { leader, token })];
-      const answer = await rpc(client, { deadline, interceptors });
-      this.#heardAtMs = performance.now();
-      return answer;
+      const interceptors = [callInterceptor(vendor, signals, { leader, token })];
+      const response = await rpc(client, { deadline, interceptors });
+      this.#lastResponseAtMs = performance.now();
+      return response;
     } catch (thrown) {
-      const fault = toEtcdFault(thrown);
-      if (fault.code === 'deadline') this.#redialWhenSilent(client);
+      const error = toEtcdFault(thrown);
+      if (error.code === 'deadline') this.#redialIfUnresponsive(client);
       if (aborted()) throw this.#aborted();
       // When a call is abandoned, etcd3 closes the channels of all other calls. Those sent nothing.
-      const leftMs = deadline - Date.now();
-      if (neverSent.test(fault.message) && leftMs > 0) {
-        return this.#call(rpc, { ...options, timeoutMs: leftMs }, leader);
+      const remainingMs = deadline - Date.now();
+      if (neverSent.test(error.message) && remainingMs > 0) {
+        return this.#call(rpc, { ...options, timeoutMs: remainingMs }, leader);
       }
-      const located = faultAt(this.#url, fault);
-      this.#options.onFault?.(located);
-      throw located;
+      const endpointError = errorAtEndpoint(this.#url, error);
+      this.#options.onFault?.(endpointError);
+      throw endpointError;
     }
   }
 
@@ -153,8 +153,8 @@ export class Connection {
    * Returns the client, or closes it if the certificates have changed, because gRPC always
    * reconnects with its original certificates.
    */
-  #upToDate(): Etcd3 | undefined {
-    if (this.#client === undefined || currentEndpointTls(this.#options) === this.#shown)
+  #currentClient(): Etcd3 | undefined {
+    if (this.#client === undefined || currentEndpointTls(this.#options) === this.#tlsInUse)
       return this.#client;
     this.#client.close();
     this.#client = undefined;
@@ -162,11 +162,11 @@ export class Connection {
   }
 
   #dial({ Etcd3, noRetries, withoutIpServerName }: Etcd3Vendor): Etcd3 {
-    this.#shown = currentEndpointTls(this.#options);
+    this.#tlsInUse = currentEndpointTls(this.#options);
     this.#dials += 1;
-    this.#heardAtMs = performance.now();
+    this.#lastResponseAtMs = performance.now();
     // gRPC shares sockets between channels with equal options. The dial number forces a new socket.
-    const { url, servername } = placeOf(this.#url, this.#options);
+    const { url, servername } = dialTargetOf(this.#url, this.#options);
     const grpcOptions = {
       ...channelOptions,
       ...(servername === undefined ? {} : { 'grpc.ssl_target_name_override': servername }),
@@ -174,15 +174,16 @@ export class Connection {
     };
     this.#client = new Etcd3({
       hosts: url,
-      ...credentialsOf(this.#shown),
+      ...credentialsOf(this.#tlsInUse),
       grpcOptions,
       faultHandling: { host: () => noRetries, global: noRetries },
     });
     return withoutIpServerName(this.#client);
   }
 
-  #redialWhenSilent(client: Etcd3): void {
-    if (client !== this.#client || performance.now() - this.#heardAtMs < redialAfterMs) return;
+  #redialIfUnresponsive(client: Etcd3): void {
+    if (client !== this.#client || performance.now() - this.#lastResponseAtMs < redialAfterMs)
+      return;
     this.#client = undefined;
     client.close();
   }
@@ -210,9 +211,9 @@ const neverSent = /channel closed before call started/i;
 /**
  * Cancels the call when a signal fires. With `leader`, etcd fails it at once if there is no leader.
  */
-function bound(
+function callInterceptor(
   vendor: Etcd3Vendor,
-  cancels: readonly AbortSignal[],
+  signals: readonly AbortSignal[],
   { leader, token }: { readonly leader: boolean; readonly token: string | null },
 ): Interceptor {
   return (options, nextCall) => {
@@ -222,10 +223,10 @@ function bound(
       start(metadata, _listener, next) {
         if (leader) metadata.set('hasleader', 'true');
         if (token !== null) metadata.set('token', token);
-        for (const cancel of cancels) cancel.addEventListener('abort', onAbort);
+        for (const cancel of signals) cancel.addEventListener('abort', onAbort);
         next(metadata, {
           onReceiveStatus(status, pass) {
-            for (const cancel of cancels) cancel.removeEventListener('abort', onAbort);
+            for (const cancel of signals) cancel.removeEventListener('abort', onAbort);
             pass(status);
           },
         });

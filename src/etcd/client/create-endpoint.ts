@@ -4,7 +4,7 @@ import {
   Connection,
   type ConnectionOptions,
   currentEndpointTls,
-  placeOf,
+  dialTargetOf,
   type Rpc,
 } from './connection.ts';
 import {
@@ -15,7 +15,7 @@ import {
   statusFromWire,
 } from './decode.ts';
 import type { AddedMember, CallOptions, EtcdEndpoint } from './endpoint.ts';
-import { EtcdFault, unlessRefused } from './etcd-fault.ts';
+import { EtcdFault, ignoreAuthError } from './etcd-fault.ts';
 import { readHashKv } from './hash-kv.ts';
 import { keepAlive } from './keep-alive.ts';
 import { readRaftProgress } from './raft-progress.ts';
@@ -45,19 +45,22 @@ const changeTimeoutMs = 4_000;
  * Opens one member's client endpoint, which connects on the first call. The caller must `close()`
  * it. `url` is `http://host:port` or `https://host:port`.
  */
-export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): EtcdEndpoint {
-  const options = url.startsWith('https:') ? given : withoutTls(given);
+export function createEtcdEndpoint(
+  url: string,
+  initialOptions: ConnectionOptions = {},
+): EtcdEndpoint {
+  const options = url.startsWith('https:') ? initialOptions : withoutTls(initialOptions);
   const connection = new Connection(url, options);
-  const place = placeOf(url, options);
-  const shown = () => {
+  const target = dialTargetOf(url, options);
+  const currentTls = () => {
     const tls = currentEndpointTls(options);
-    return tls && place.servername ? { ...tls, servername: place.servername } : tls;
+    return tls && target.servername ? { ...tls, servername: target.servername } : tls;
   };
   // etcd serves its metrics without quorum, and without credentials when authentication is on.
-  const metricsText = (bounds: CallOptions = {}) =>
-    readText(`${place.url}/metrics`, shown(), bounds);
+  const metricsText = (callOptions: CallOptions = {}) =>
+    readText(`${target.url}/metrics`, currentTls(), callOptions);
   const closing = new AbortController();
-  const endedBy = (signal?: AbortSignal) => anySignal([closing.signal, signal]);
+  const withCloseSignal = (signal?: AbortSignal) => anySignal([closing.signal, signal]);
   return {
     url,
     ...membersOf(connection),
@@ -66,18 +69,26 @@ export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): 
     ...leasesOf(connection),
     ...maintenanceCallsOf(connection),
     ...rolesOf(connection),
-    room: (bounds) => metricsText(bounds).then(parseDatabaseSize),
-    metrics: (bounds) => metricsText(bounds).then(parseMetrics),
-    transfers: (bounds) => metricsText(bounds).then(parseTransfers),
-    wasSentDatabase: (bounds) => metricsText(bounds).then(parseHasReceivedSnapshot),
-    versions: (bounds) => readVersions(place.url, shown(), bounds),
-    raftProgress: (bounds) => readRaftProgress(place.url, shown(), bounds),
-    hashKv: (revision, { signal, ...bounds } = {}) =>
-      readHashKv(place.url, shown(), { ...bounds, revision, signal: endedBy(signal) }),
-    snapshot: ({ signal, ...bounds }) =>
-      openSnapshot(place.url, { ...bounds, tls: shown(), signal: endedBy(signal) }),
+    room: (callOptions) => metricsText(callOptions).then(parseDatabaseSize),
+    metrics: (callOptions) => metricsText(callOptions).then(parseMetrics),
+    transfers: (callOptions) => metricsText(callOptions).then(parseTransfers),
+    wasSentDatabase: (callOptions) => metricsText(callOptions).then(parseHasReceivedSnapshot),
+    versions: (callOptions) => readVersions(target.url, currentTls(), callOptions),
+    raftProgress: (callOptions) => readRaftProgress(target.url, currentTls(), callOptions),
+    hashKv: (revision, { signal, ...callOptions } = {}) =>
+      readHashKv(target.url, currentTls(), {
+        ...callOptions,
+        revision,
+        signal: withCloseSignal(signal),
+      }),
+    snapshot: ({ signal, ...callOptions }) =>
+      openSnapshot(target.url, {
+        ...callOptions,
+        tls: currentTls(),
+        signal: withCloseSignal(signal),
+      }),
     watch: async ({ signal, from }) =>
-      watchAllKeys(place.url, { from, tls: shown(), signal: endedBy(signal) }),
+      watchAllKeys(target.url, { from, tls: currentTls(), signal: withCloseSignal(signal) }),
     close() {
       closing.abort();
       connection.close();
@@ -93,18 +104,21 @@ function withoutTls({ tls: _, ...rest }: ConnectionOptions): ConnectionOptions {
 function membersOf(connection: Connection) {
   const list = async (options?: CallOptions): Promise<MemberList> =>
     memberListFromWire(
-      await connection.local(({ cluster }, bounds) => cluster.memberList({}, bounds), options),
+      await connection.local(
+        ({ cluster }, callOptions) => cluster.memberList({}, callOptions),
+        options,
+      ),
     );
   const change = <T>(rpc: Rpc<T>, options?: CallOptions) =>
     connection.quorum(rpc, { timeoutMs: changeTimeoutMs, ...options });
   const add = async (peerUrls: readonly string[], isLearner: boolean, options?: CallOptions) => {
     const request = { peerURLs: [...peerUrls], isLearner };
-    const answer = await change(
-      ({ cluster }, bounds) => cluster.memberAdd(request, bounds),
+    const response = await change(
+      ({ cluster }, callOptions) => cluster.memberAdd(request, callOptions),
       options,
     );
-    const memberId = idFromWire(answer.member.ID);
-    return { ...memberListFromWire(answer), memberId } satisfies AddedMember;
+    const memberId = idFromWire(response.member.ID);
+    return { ...memberListFromWire(response), memberId } satisfies AddedMember;
   };
   return {
     // etcd 3.4 always lists members from its local state. A preceding linearizable read on the same
@@ -118,28 +132,31 @@ function membersOf(connection: Connection) {
     addMember: (peerUrls, options) => add(peerUrls, false, options),
     async promote(id, options) {
       const request = { ID: idToWire(id) };
-      const answer = await change(
-        ({ cluster }, bounds) => cluster.memberPromote(request, bounds),
+      const response = await change(
+        ({ cluster }, callOptions) => cluster.memberPromote(request, callOptions),
         options,
       );
-      return memberListFromWire(answer);
+      return memberListFromWire(response);
     },
     async remove(id, options) {
       const request = { ID: idToWire(id) };
-      const answer = await change(
-        ({ cluster }, bounds) => cluster.memberRemove(request, bounds),
+      const response = await change(
+        ({ cluster }, callOptions) => cluster.memberRemove(request, callOptions),
         options,
       );
-      return memberListFromWire(answer);
+      return memberListFromWire(response);
     },
     async setPeerUrls(id, peerUrls, options) {
       const request = { ID: idToWire(id), peerURLs: [...peerUrls] };
-      await change(({ cluster }, bounds) => cluster.memberUpdate(request, bounds), options);
+      await change(
+        ({ cluster }, callOptions) => cluster.memberUpdate(request, callOptions),
+        options,
+      );
     },
     async moveLeader(toId, options) {
       const request = { targetID: idToWire(toId) };
       await connection.quorum(
-        ({ maintenance }, bounds) => maintenance.moveLeader(request, bounds),
+        ({ maintenance }, callOptions) => maintenance.moveLeader(request, callOptions),
         options,
       );
     },
@@ -148,23 +165,29 @@ function membersOf(connection: Connection) {
 
 async function readThroughQuorum(connection: Connection, options?: CallOptions): Promise<void> {
   const request = { key: probedKey, keys_only: true };
-  const read = connection.quorum(({ kv }, bounds) => kv.range(request, bounds), options);
-  await read.catch(unlessRefused);
+  const read = connection.quorum(({ kv }, callOptions) => kv.range(request, callOptions), options);
+  await read.catch(ignoreAuthError);
 }
 
 function healthOf(connection: Connection) {
   return {
     async status(options) {
       return statusFromWire(
-        await connection.local(({ maintenance }, bounds) => maintenance.status(bounds), options),
+        await connection.local(
+          ({ maintenance }, callOptions) => maintenance.status(callOptions),
+          options,
+        ),
       );
     },
     linearizableRead: (options) => readThroughQuorum(connection, options),
     async serializableRead(options) {
       const revision = options?.revision ?? 0;
       const request = { key: probedKey, keys_only: true, serializable: true, revision };
-      const read = connection.local(({ kv }, bounds) => kv.range(request, bounds), options);
-      await read.catch(unlessRefused);
+      const read = connection.local(
+        ({ kv }, callOptions) => kv.range(request, callOptions),
+        options,
+      );
+      await read.catch(ignoreAuthError);
     },
   } satisfies Partial<EtcdEndpoint>;
 }
@@ -173,22 +196,28 @@ function keysOf(connection: Connection) {
   return {
     async get(key, options) {
       const request = { key: Buffer.from(key) };
-      const answer =
+      const response =
         options?.linearizable === false
           ? await connection.local(
-              ({ kv }, bounds) => kv.range({ ...request, serializable: true }, bounds),
+              ({ kv }, callOptions) => kv.range({ ...request, serializable: true }, callOptions),
               options,
             )
-          : await connection.quorum(({ kv }, bounds) => kv.range(request, bounds), options);
-      const [pair] = answer.kvs;
+          : await connection.quorum(
+              ({ kv }, callOptions) => kv.range(request, callOptions),
+              options,
+            );
+      const [pair] = response.kvs;
       return pair === undefined ? null : keyValueFromWire(pair);
     },
     async keySizes({ from, limit }, options) {
-      const toTheLast = Buffer.of(0);
+      const allKeysEnd = Buffer.of(0);
       const key = Buffer.from(from);
-      const request = { key, range_end: toTheLast, limit, serializable: true };
-      const answer = await connection.local(({ kv }, bounds) => kv.range(request, bounds), options);
-      return answer.kvs.map((pair) => ({
+      const request = { key, range_end: allKeysEnd, limit, serializable: true };
+      const response = await connection.local(
+        ({ kv }, callOptions) => kv.range(request, callOptions),
+        options,
+      );
+      return response.kvs.map((pair) => ({
         key: pair.key,
         bytes: pair.key.length + pair.value.length,
       }));
@@ -196,18 +225,27 @@ function keysOf(connection: Connection) {
     async countKeys({ from, end }, options) {
       const range = { key: Buffer.from(from), range_end: Buffer.from(end) };
       const request = { ...range, count_only: true, serializable: true };
-      const answer = await connection.local(({ kv }, bounds) => kv.range(request, bounds), options);
-      return Number(answer.count);
+      const response = await connection.local(
+        ({ kv }, callOptions) => kv.range(request, callOptions),
+        options,
+      );
+      return Number(response.count);
     },
     async put(key, value, options) {
       const request = { key: Buffer.from(key), value: Buffer.from(value) };
-      const answer = await connection.quorum(({ kv }, bounds) => kv.put(request, bounds), options);
-      return answer.header.revision;
+      const response = await connection.quorum(
+        ({ kv }, callOptions) => kv.put(request, callOptions),
+        options,
+      );
+      return response.header.revision;
     },
     async transact(transaction, options) {
       const request = transactionToWire(transaction);
-      const answer = await connection.quorum(({ kv }, bounds) => kv.txn(request, bounds), options);
-      const { succeeded, responses, header } = answer;
+      const response = await connection.quorum(
+        ({ kv }, callOptions) => kv.txn(request, callOptions),
+        options,
+      );
+      const { succeeded, responses, header } = response;
       return { succeeded, found: foundFromWire(responses), revision: header.revision };
     },
   } satisfies Partial<EtcdEndpoint>;
@@ -221,15 +259,15 @@ function leasesOf(connection: Connection) {
     );
   return {
     async grantLease(ttlSeconds, options) {
-      const answer = await connection.quorum(
-        ({ leaseClient }, bounds) => leaseClient.leaseGrant({ TTL: ttlSeconds }, bounds),
+      const response = await connection.quorum(
+        ({ leaseClient }, callOptions) => leaseClient.leaseGrant({ TTL: ttlSeconds }, callOptions),
         options,
       );
-      return answer.ID;
+      return response.ID;
     },
     async renewLease(id, options) {
       const [seconds = 0] = await connection.quorum(
-        ({ leaseClient }, bounds) => keepAlive(leaseClient, [id], bounds),
+        ({ leaseClient }, callOptions) => keepAlive(leaseClient, [id], callOptions),
         options,
       );
       if (seconds <= 0) throw new EtcdFault('not-found', `Lease ${id} has expired or was revoked.`);
@@ -244,7 +282,7 @@ function leasesOf(connection: Connection) {
     },
     async revokeLease(id, options) {
       await connection.quorum(
-        ({ leaseClient }, bounds) => leaseClient.leaseRevoke({ ID: id }, bounds),
+        ({ leaseClient }, callOptions) => leaseClient.leaseRevoke({ ID: id }, callOptions),
         options,
       );
     },

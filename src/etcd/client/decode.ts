@@ -1,6 +1,6 @@
 import type { IKeyValue, IMember, IResponseHeader, IStatusResponse } from 'etcd3';
 import type { Member, MemberId, MemberList } from '../../../machines/facts.ts';
-import type { Alarm, KeyValue, StatusAnswer } from './endpoint.ts';
+import type { Alarm, KeyValue, StatusResponse } from './endpoint.ts';
 import { EtcdFault } from './etcd-fault.ts';
 
 /** etcd's API uses decimal ids. Its logs and e2d use hexadecimal. */
@@ -32,31 +32,31 @@ function memberFromWire(member: IMember): Member {
   };
 }
 
-export function memberListFromWire(answer: {
+export function memberListFromWire(response: {
   readonly header: IResponseHeader;
   readonly members: readonly IMember[];
 }): MemberList {
   return {
-    clusterId: idFromWire(answer.header.cluster_id),
-    members: answer.members.map(memberFromWire),
+    clusterId: idFromWire(response.header.cluster_id),
+    members: response.members.map(memberFromWire),
   };
 }
 
-export function statusFromWire(answer: IStatusResponse): StatusAnswer {
-  const leaderId = idFromWire(answer.leader);
+export function statusFromWire(response: IStatusResponse): StatusResponse {
+  const leaderId = idFromWire(response.leader);
   return {
-    memberId: idFromWire(answer.header.member_id),
-    clusterId: idFromWire(answer.header.cluster_id),
+    memberId: idFromWire(response.header.member_id),
+    clusterId: idFromWire(response.header.cluster_id),
     leaderId: leaderId === '0' ? null : leaderId,
-    raftTerm: integerFromWire(answer.raftTerm),
-    raftIndex: integerFromWire(answer.raftIndex),
-    raftAppliedIndex: integerFromWire(answer.raftAppliedIndex),
-    revision: integerFromWire(answer.header.revision),
-    dbSizeBytes: integerFromWire(answer.dbSize),
-    dbSizeInUseBytes: integerFromWire(answer.dbSizeInUse),
-    version: answer.version,
-    learner: answer.isLearner,
-    alarms: answer.errors.flatMap(alarmFromWire),
+    raftTerm: integerFromWire(response.raftTerm),
+    raftIndex: integerFromWire(response.raftIndex),
+    raftAppliedIndex: integerFromWire(response.raftAppliedIndex),
+    revision: integerFromWire(response.header.revision),
+    dbSizeBytes: integerFromWire(response.dbSize),
+    dbSizeInUseBytes: integerFromWire(response.dbSizeInUse),
+    version: response.version,
+    learner: response.isLearner,
+    alarms: response.errors.flatMap(alarmFromWire),
   };
 }
 

@@ -1,6 +1,6 @@
 import type { MemberId, MemberList, MemberStatus, RaftProgress } from '../../../machines/facts.ts';
 import type { QuotaUsageReport } from '../../../machines/status-report.ts';
-import type { WatchAnswer } from './watch-messages.ts';
+import type { WatchResponse } from './watch-messages.ts';
 
 /** Every call has a deadline. `signal` cancels it earlier. */
 export interface CallOptions {
@@ -16,7 +16,7 @@ export interface Alarm {
 }
 
 /** A member's status and the alarms that it knows. Listing alarms separately would cost a write. */
-export interface StatusAnswer extends MemberStatus {
+export interface StatusResponse extends MemberStatus {
   readonly alarms: readonly Alarm[];
 }
 
@@ -148,7 +148,7 @@ export interface EtcdEndpoint {
    */
   memberList(options?: CallOptions & { readonly linearizable?: boolean }): Promise<MemberList>;
   /** Reads the status from the member's own state, with or without a quorum. */
-  status(options?: CallOptions): Promise<StatusAnswer>;
+  status(options?: CallOptions): Promise<StatusResponse>;
   /**
    * Reads the index that each member's log has reached. Only the leader answers; from others it
    * rejects with `not-leader`.
@@ -253,7 +253,7 @@ export interface EtcdEndpoint {
    * Watches all keys from a revision, over a separate connection. Fails with `compacted`, at the
    * start or later, if history was compacted before it could be read.
    */
-  watch(options: WatchOptions): Promise<AsyncIterable<WatchAnswer>>;
+  watch(options: WatchOptions): Promise<AsyncIterable<WatchResponse>>;
 
   /** Closes the connection and cancels all calls in progress. */
   close(): void;

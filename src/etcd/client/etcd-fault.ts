@@ -1,6 +1,6 @@
-import type { Fault } from '../../../machines/facts.ts';
+import type { ErrorInfo } from '../../../machines/facts.ts';
 import { textOf } from '../../errors/e2d-error.ts';
-import { shortened } from '../../errors/shown.ts';
+import { truncateText } from '../../errors/shown.ts';
 
 /**
  * Why a call to etcd failed, as a stable code:
@@ -38,7 +38,7 @@ export type EtcdFaultCode =
   | 'unknown';
 
 /** Messages are truncated to this many characters, because a server can send any length. */
-const longestMessage = 2000;
+const maxMessageLength = 2000;
 
 /** The only error type that the etcd client throws. `fault()` returns it as plain data. */
 export class EtcdFault extends Error {
@@ -46,11 +46,11 @@ export class EtcdFault extends Error {
   readonly code: EtcdFaultCode;
 
   constructor(code: EtcdFaultCode, message: string, cause?: unknown) {
-    super(shortened(message, longestMessage), cause === undefined ? undefined : { cause });
+    super(truncateText(message, maxMessageLength), cause === undefined ? undefined : { cause });
     this.code = code;
   }
 
-  fault(): Fault {
+  fault(): ErrorInfo {
     return { code: this.code, message: this.message };
   }
 }
@@ -74,27 +74,27 @@ export function isEtcdAuthError({ code }: Pick<EtcdFault, 'code'>): boolean {
  * Ignores a permission error of a read. etcd checks permissions only after the read has passed
  * through the quorum, so the error proves quorum and the member's health as well as a result does.
  */
-export function unlessRefused(problem: unknown): void {
-  if (!isEtcdAuthError(toEtcdFault(problem))) throw problem;
+export function ignoreAuthError(error: unknown): void {
+  if (!isEtcdAuthError(toEtcdFault(error))) throw error;
 }
 
-const refusals: readonly EtcdFaultCode[] = [
+const refusalCodes: readonly EtcdFaultCode[] = [
   ...(['unhealthy-cluster', 'too-many-learners', 'already-exists'] as const),
   ...(['learner-refuses', 'permission', 'unauthenticated'] as const),
 ];
 
 /** Returns true if etcd definitely refused a membership change, so it cannot take effect later. */
-export function isRefusal(problem: unknown): boolean {
-  return problem instanceof EtcdFault && refusals.includes(problem.code);
+export function isRefusal(error: unknown): boolean {
+  return error instanceof EtcdFault && refusalCodes.includes(error.code);
 }
 
 /** Returns true if either side rejected the other's certificate, or received none. */
-export function isCertificateError({ code, message }: Fault): boolean {
+export function isCertificateError({ code, message }: ErrorInfo): boolean {
   return code === 'unavailable' && /certificate|unknown ca/i.test(message);
 }
 
 /** Adds the endpoint to the error message, and a hint if it is an auth error. */
-export function faultAt(url: string, { code, message, cause }: EtcdFault): EtcdFault {
+export function errorAtEndpoint(url: string, { code, message, cause }: EtcdFault): EtcdFault {
   const hint = isEtcdAuthError({ code }) ? authErrorHint : '';
   return new EtcdFault(code, `${url}: ${message}${hint}`, cause);
 }
@@ -103,7 +103,7 @@ const authErrorHint =
   ' (etcd authentication is enabled: use a --client-cert whose CN is a user with this permission)';
 
 /** Converts any thrown value to a `Fault`, which is plain data. */
-export function faultOf(thrown: unknown): Fault {
+export function plainErrorOf(thrown: unknown): ErrorInfo {
   return toEtcdFault(thrown).fault();
 }
 
@@ -111,7 +111,7 @@ export function faultOf(thrown: unknown): Fault {
  * Fragments of etcd's error messages, with their codes. They take precedence over the gRPC status,
  * which several errors share.
  */
-const sentences: readonly (readonly [string, EtcdFaultCode])[] = [
+const codesByMessage: readonly (readonly [string, EtcdFaultCode])[] = [
   ['in sync with leader', 'learner-not-ready'],
   ['can only promote a learner', 'not-learner'],
   ['too many learner members', 'too-many-learners'],
@@ -145,7 +145,7 @@ const sentences: readonly (readonly [string, EtcdFaultCode])[] = [
  * Maps gRPC statuses to codes. Unless e2d cancelled the call, `CANCELLED` means that the server saw
  * the deadline pass first.
  */
-const statuses: Readonly<Record<string, EtcdFaultCode>> = {
+const codesByStatus: Readonly<Record<string, EtcdFaultCode>> = {
   CANCELLED: 'deadline',
   DEADLINE_EXCEEDED: 'deadline',
   NOT_FOUND: 'not-found',
@@ -163,9 +163,10 @@ const notConnected =
 export function toEtcdFault(thrown: unknown): EtcdFault {
   if (thrown instanceof EtcdFault) return thrown;
   const text = textOf(thrown);
-  const [, status, told] = /^(?:\w+: )?\d+ ([A-Z_]+): (.*)$/s.exec(text) ?? [];
-  const details = told?.replace(notConnected, 'no connection ($1)');
-  const said = sentences.find(([part]) => (details ?? text).includes(part));
-  const code = said?.[1] ?? (status === undefined ? undefined : statuses[status]) ?? 'unknown';
+  const [, status, statusMessage] = /^(?:\w+: )?\d+ ([A-Z_]+): (.*)$/s.exec(text) ?? [];
+  const details = statusMessage?.replace(notConnected, 'no connection ($1)');
+  const matched = codesByMessage.find(([part]) => (details ?? text).includes(part));
+  const code =
+    matched?.[1] ?? (status === undefined ? undefined : codesByStatus[status]) ?? 'unknown';
   return new EtcdFault(code, details ?? text, thrown);
 }

@@ -7,7 +7,7 @@ import {
 import { connect as dialSocket } from 'node:net';
 import { type EndpointTls, socketTls } from './connection.ts';
 import type { EtcdFault } from './etcd-fault.ts';
-import { faultOfGrpcStatus } from './grpc-status.ts';
+import { errorOfGrpcStatus } from './grpc-status.ts';
 
 /** The flow control window: how many unread bytes etcd may send. */
 const windowBytes = 2 * 1024 * 1024;
@@ -63,20 +63,20 @@ export function grpcResponse(request: ClientHttp2Stream, maxBytes = Infinity): P
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let sizeBytes = 0;
-    let fault: EtcdFault | null | undefined;
-    const noteStatus = (headers: IncomingHttpHeaders) => {
-      fault = faultOfGrpcStatus(headers);
+    let statusError: EtcdFault | null | undefined;
+    const recordStatus = (headers: IncomingHttpHeaders) => {
+      statusError = errorOfGrpcStatus(headers);
     };
-    request.once('response', noteStatus).once('trailers', noteStatus);
+    request.once('response', recordStatus).once('trailers', recordStatus);
     request.on('data', (chunk: Buffer) => {
       sizeBytes += chunk.length;
       if (sizeBytes > maxBytes) request.destroy(new Error('the response is too large'));
       else chunks.push(chunk);
     });
-    request.on('error', (problem) => reject(fault ?? problem));
+    request.on('error', (error) => reject(statusError ?? error));
     request.once('close', () => {
-      if (fault === null) resolve(Buffer.concat(chunks).subarray(prefixBytes));
-      else reject(fault ?? new Error('the connection was closed'));
+      if (statusError === null) resolve(Buffer.concat(chunks).subarray(prefixBytes));
+      else reject(statusError ?? new Error('the connection was closed'));
     });
   });
 }

@@ -26,7 +26,7 @@ const names = [
  * Reads a call's error from its trailers, or from the headers of a trailers-only response. Null if
  * the call succeeded, and undefined if there is no status.
  */
-export function faultOfGrpcStatus(headers: IncomingHttpHeaders): EtcdFault | null | undefined {
+export function errorOfGrpcStatus(headers: IncomingHttpHeaders): EtcdFault | null | undefined {
   const status = headers['grpc-status'];
   if (status === undefined) return undefined;
   if (status === '0') return null;

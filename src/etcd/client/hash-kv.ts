@@ -1,13 +1,13 @@
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions, KeyspaceHash } from './endpoint.ts';
-import { EtcdFault, faultAt } from './etcd-fault.ts';
+import { EtcdFault, errorAtEndpoint } from './etcd-fault.ts';
 import { dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
 
 /** Hashing reads every key, possibly from a slow disk. */
 const defaultTimeoutMs = 60_000;
-const largestAnswerBytes = 64 * 1024;
+const maxResponseBytes = 64 * 1024;
 
 interface HashRequest extends CallOptions {
   readonly revision: number;
@@ -25,7 +25,7 @@ export async function readHashKv(
 ): Promise<KeyspaceHash> {
   const { decodeMessage, encodeMessage } = await loadEtcd3();
   const cancel = deadline(timeoutMs, signal);
-  const failed = (text: string, cause: unknown) =>
+  const requestError = (text: string, cause: unknown) =>
     hasExpired(cancel)
       ? new EtcdFault(
           'deadline',
@@ -33,20 +33,20 @@ export async function readHashKv(
           cause,
         )
       : new EtcdFault(signal?.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
-  if (cancel.aborted) throw failed('the request was cancelled.', cancel.reason);
+  if (cancel.aborted) throw requestError('the request was cancelled.', cancel.reason);
   const session = dialHttp2(url, tls);
   const destroy = () => session.destroy(new Error('the request was cancelled'));
   cancel.addEventListener('abort', destroy);
   try {
     const message = encodeMessage('HashKVRequest', { revision });
     const request = grpcRequest(session, 'Maintenance/HashKV', { message, token });
-    const lost = new Promise<never>((_, reject) => session.on('error', reject));
-    const bytes = await Promise.race([grpcResponse(request, largestAnswerBytes), lost]);
+    const sessionError = new Promise<never>((_, reject) => session.on('error', reject));
+    const bytes = await Promise.race([grpcResponse(request, maxResponseBytes), sessionError]);
     const found = decodeMessage('HashKVResponse', bytes, 'etcd sent an invalid hash response.');
     return { revision, hash: found.hash, compactRevision: found.compactRevision.toNumber() };
-  } catch (problem) {
-    if (problem instanceof EtcdFault) throw faultAt(url, problem);
-    throw failed('the hash request failed.', problem);
+  } catch (error) {
+    if (error instanceof EtcdFault) throw errorAtEndpoint(url, error);
+    throw requestError('the hash request failed.', error);
   } finally {
     cancel.removeEventListener('abort', destroy);
     session.destroy();

@@ -16,24 +16,24 @@ export async function hasJsonGateway(
   { ca, certificate, key }: EndpointTls,
   { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
 ): Promise<boolean> {
-  const limit = deadline(timeoutMs, signal);
+  const timeoutSignal = deadline(timeoutMs, signal);
   const settings = {
     method: 'POST',
     agent: false,
-    signal: limit,
+    signal: timeoutSignal,
     ca,
     cert: certificate,
     key,
   };
   return new Promise((resolve, reject) => {
-    const asked = request(`${url}/v3/maintenance/status`, settings, (answer) => {
-      answer.destroy();
-      resolve(answer.statusCode !== 404);
+    const outgoing = request(`${url}/v3/maintenance/status`, settings, (response) => {
+      response.destroy();
+      resolve(response.statusCode !== 404);
     });
-    asked.on('error', (problem) => {
-      const code = hasExpired(limit) ? 'deadline' : 'unavailable';
-      reject(new EtcdFault(code, `${url}: the request to the JSON gateway failed.`, problem));
+    outgoing.on('error', (error) => {
+      const code = hasExpired(timeoutSignal) ? 'deadline' : 'unavailable';
+      reject(new EtcdFault(code, `${url}: the request to the JSON gateway failed.`, error));
     });
-    asked.end('{}');
+    outgoing.end('{}');
   });
 }

@@ -6,9 +6,9 @@ import type { LeaseId } from './endpoint.ts';
 export async function keepAlive(
   leaseClient: Etcd3['leaseClient'],
   ids: readonly LeaseId[],
-  bounds: GrpcCallOptions,
+  callOptions: GrpcCallOptions,
 ): Promise<readonly number[]> {
-  const stream = await leaseClient.leaseKeepAlive(bounds);
+  const stream = await leaseClient.leaseKeepAlive(callOptions);
   return new Promise((resolve, reject) => {
     const seconds: number[] = [];
     stream.on('data', ({ TTL }) => {

@@ -19,8 +19,8 @@ export async function* keyPages<Row extends { readonly key: Uint8Array }>({
 }: Paging<Row>): AsyncGenerator<readonly Row[]> {
   let limit = 1;
   for (let from: Buffer = Buffer.of(0); ; ) {
-    const page = await read(from, limit).catch((problem: unknown) => {
-      if (limit === 1) throw problem;
+    const page = await read(from, limit).catch((error: unknown) => {
+      if (limit === 1) throw error;
       // These values may be much larger than the previous ones, so retry with a single key.
       limit = 1;
       return read(from, limit);

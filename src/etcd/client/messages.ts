@@ -75,12 +75,12 @@ export function encodeMessage<Name extends keyof Requests>(name: Name, fields: R
 export function decodeMessage<Name extends keyof Responses>(
   name: Name,
   bytes: Buffer,
-  problem = 'etcd sent a malformed message.',
+  errorMessage = 'etcd sent a malformed message.',
 ): Responses[Name] {
   try {
     // With a length, the decoder also rejects a number that runs past the end.
     return root.lookupType(name).decode(bytes, bytes.length) as unknown as Responses[Name];
   } catch (cause) {
-    throw new EtcdFault('unexpected-answer', problem, cause);
+    throw new EtcdFault('unexpected-answer', errorMessage, cause);
   }
 }

@@ -37,9 +37,9 @@ async function ownStatus(
   const answer = await open().status(options);
   const { memberId, clusterId } = answer;
   if (memberId === owner.memberId && clusterId === owner.clusterId) return answer;
-  const who = `member ${memberId} of cluster ${clusterId}`;
-  const sentence = `${own.clientUrl} is served by ${who}, which is not this node's etcd (S22).`;
-  throw new EtcdFault('wrong-member', sentence);
+  const responder = `member ${memberId} of cluster ${clusterId}`;
+  const message = `${own.clientUrl} is served by ${responder}, which is not this node's etcd (S22).`;
+  throw new EtcdFault('wrong-member', message);
 }
 
 function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
@@ -54,10 +54,10 @@ function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
   };
   const checked = endpointMethods.map((name) => [
     name,
-    async (...given: readonly unknown[]) => {
+    async (...args: readonly unknown[]) => {
       await check();
       const endpoint = open();
-      return Reflect.apply(endpoint[name], endpoint, given);
+      return Reflect.apply(endpoint[name], endpoint, args);
     },
   ]);
   return {

@@ -1,6 +1,6 @@
 import type { ClusterId } from '../../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
-import { EtcdFault, faultOf } from './etcd-fault.ts';
+import { EtcdFault, plainErrorOf } from './etcd-fault.ts';
 
 /**
  * Resolves once an endpoint has shown that it reaches the quorum of the expected cluster. S22:
@@ -11,9 +11,12 @@ import { EtcdFault, faultOf } from './etcd-fault.ts';
 export async function requireQuorumOf(
   clusterId: ClusterId | null,
   endpoint: EtcdEndpoint,
-  bounds: CallOptions,
+  callOptions: CallOptions,
 ): Promise<void> {
-  const [status] = await Promise.all([endpoint.status(bounds), endpoint.linearizableRead(bounds)]);
+  const [status] = await Promise.all([
+    endpoint.status(callOptions),
+    endpoint.linearizableRead(callOptions),
+  ]);
   if (clusterId === null || status.clusterId === clusterId) return;
   throw new EtcdFault(
     'wrong-member',
@@ -28,15 +31,15 @@ export async function requireQuorumOf(
 export async function firstWithQuorum(
   clusterId: ClusterId | null,
   endpoints: readonly EtcdEndpoint[],
-  bounds: CallOptions,
+  callOptions: CallOptions,
 ): Promise<EtcdEndpoint> {
   let reason = 'no endpoint is known';
   for (const endpoint of endpoints) {
     try {
-      await requireQuorumOf(clusterId, endpoint, bounds);
+      await requireQuorumOf(clusterId, endpoint, callOptions);
       return endpoint;
-    } catch (problem) {
-      reason = faultOf(problem).message;
+    } catch (error) {
+      reason = plainErrorOf(error).message;
     }
   }
   throw new EtcdFault('unavailable', `No member with quorum is reachable: ${reason}`);

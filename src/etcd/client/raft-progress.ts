@@ -34,7 +34,7 @@ export async function readRaftProgress(
 function parse(text: string, url: string) {
   try {
     return variablesSchema.parse(JSON.parse(text))['raft.status'];
-  } catch (problem) {
-    throw new EtcdFault('unexpected-answer', `${url} did not report Raft progress.`, problem);
+  } catch (error) {
+    throw new EtcdFault('unexpected-answer', `${url} did not report Raft progress.`, error);
   }
 }

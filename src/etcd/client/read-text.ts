@@ -5,7 +5,7 @@ import { type EndpointTls, socketTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
 import { EtcdFault } from './etcd-fault.ts';
 
-const largestAnswerBytes = 4 * 1024 * 1024;
+const maxResponseBytes = 4 * 1024 * 1024;
 const defaultTimeoutMs = 1_000;
 
 /**
@@ -17,32 +17,32 @@ export function readText(
   tls: EndpointTls | undefined,
   { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
 ): Promise<string> {
-  const limit = deadline(timeoutMs, signal);
+  const timeoutSignal = deadline(timeoutMs, signal);
   const settings = {
     agent: false,
-    signal: limit,
+    signal: timeoutSignal,
     ...socketTls(tls),
   };
   const send = url.startsWith('https:') ? requestHttps : requestHttp;
   return new Promise((resolve, reject) => {
-    const fail = (problem: Error) =>
+    const fail = (error: Error) =>
       reject(
         new EtcdFault(
-          hasExpired(limit) ? 'deadline' : 'unavailable',
+          hasExpired(timeoutSignal) ? 'deadline' : 'unavailable',
           `The request to ${url} failed.`,
-          problem,
+          error,
         ),
       );
-    const asked = send(url, settings, (answer) => {
+    const asked = send(url, settings, (response) => {
       const chunks: Buffer[] = [];
       let size = 0;
-      answer.on('error', fail);
-      answer.on('data', (chunk: Buffer) => {
+      response.on('error', fail);
+      response.on('data', (chunk: Buffer) => {
         chunks.push(chunk);
         size += chunk.length;
-        if (size > largestAnswerBytes) answer.destroy(new Error('the response is too large'));
+        if (size > maxResponseBytes) response.destroy(new Error('the response is too large'));
       });
-      answer.on('end', () => resolve(Buffer.concat(chunks).toString('utf8')));
+      response.on('end', () => resolve(Buffer.concat(chunks).toString('utf8')));
     });
     asked.on('error', fail);
     asked.end();

@@ -61,8 +61,8 @@ export function createReadOnlyPool(
   options: ConnectionOptions,
   onRefused?: () => void,
 ): EndpointPool {
-  return createEndpointPool(options, (url, given) =>
-    readOnlyEndpoint(createEtcdEndpoint(url, given), onRefused),
+  return createEndpointPool(options, (url, endpointOptions) =>
+    readOnlyEndpoint(createEtcdEndpoint(url, endpointOptions), onRefused),
   );
 }
 
@@ -75,20 +75,20 @@ export function readOnlyEndpoint(
     onRefused();
     throw new EtcdFault('aborted', 'This e2d is in observe mode and makes no changes.');
   };
-  const methods = Object.entries(isReadOnlyMethod).map(([name, isThere]) => [
+  const methods = Object.entries(isReadOnlyMethod).map(([name, isReadOnly]) => [
     name,
-    isThere ? endpoint[name as Method] : refuse,
+    isReadOnly ? endpoint[name as Method] : refuse,
   ]);
   return {
     ...(Object.fromEntries(methods) as Pick<EtcdEndpoint, Method>),
     url: endpoint.url,
     transact: (transaction, options) =>
-      changesNothing(transaction) ? endpoint.transact(transaction, options) : refuse(),
+      isReadOnlyTransaction(transaction) ? endpoint.transact(transaction, options) : refuse(),
     close: () => endpoint.close(),
   };
 }
 
 /** etcd serves a read-only transaction without writing to its log. */
-function changesNothing({ success, failure = [] }: Transaction): boolean {
+function isReadOnlyTransaction({ success, failure = [] }: Transaction): boolean {
   return [...success, ...failure].every(({ kind }) => kind === 'get');
 }

@@ -1,12 +1,12 @@
 import { EtcdFault } from './etcd-fault.ts';
 
 /** Receives the part of a blob in `chunk` from `start` to `end`, and must copy it. */
-type TakeBlob = (chunk: Uint8Array, start: number, end: number) => void;
+type OnBlob = (chunk: Uint8Array, start: number, end: number) => void;
 
 const remainingBytesField = 2;
 const blobField = 3;
 const prefixBytes = 5;
-const largestVarintBytes = 10;
+const maxVarintBytes = 10;
 
 const wireType = { varint: 0, fixed64: 1, lengthDelimited: 2, fixed32: 5 } as const;
 
@@ -16,7 +16,7 @@ const wireType = { varint: 0, fixed64: 1, lengthDelimited: 2, fixed32: 5 } as co
  * and never joined, because copying them would dominate the cost of reading a database.
  */
 export class SnapshotDecoder {
-  readonly #takeBlob: TakeBlob;
+  readonly #onBlob: OnBlob;
   /**
    * The part of a message that the next byte belongs to, unless `#run` bytes of a field come first.
    */
@@ -27,14 +27,14 @@ export class SnapshotDecoder {
   #value = 0;
   #valueBytes = 0;
   /** The remaining bytes of the current field, and whether that field is a blob. */
-  #run = 0;
-  #runIsBlob = false;
+  #fieldBytesLeft = 0;
+  #fieldIsBlob = false;
   #blobBytes = 0;
   #remainingBytes = 0;
   #databaseBytes: number | null = null;
 
-  constructor(takeBlob: TakeBlob) {
-    this.#takeBlob = takeBlob;
+  constructor(onBlob: OnBlob) {
+    this.#onBlob = onBlob;
   }
 
   /**
@@ -54,11 +54,11 @@ export class SnapshotDecoder {
   push(chunk: Uint8Array): void {
     let at = 0;
     while (at < chunk.length) {
-      if (this.#run > 0) {
-        const end = Math.min(chunk.length, at + this.#run);
-        if (this.#runIsBlob) this.#takeBlob(chunk, at, end);
-        this.#run -= end - at;
-        this.#spend(end - at);
+      if (this.#fieldBytesLeft > 0) {
+        const end = Math.min(chunk.length, at + this.#fieldBytesLeft);
+        if (this.#fieldIsBlob) this.#onBlob(chunk, at, end);
+        this.#fieldBytesLeft -= end - at;
+        this.#consume(end - at);
         at = end;
       } else {
         this.#byte(chunk[at] ?? 0);
@@ -74,9 +74,9 @@ export class SnapshotDecoder {
     }
     this.#value += (byte & 0x7f) * 2 ** (7 * this.#valueBytes);
     this.#valueBytes += 1;
-    if (this.#valueBytes > largestVarintBytes) throw malformed();
+    if (this.#valueBytes > maxVarintBytes) throw malformed();
     if (byte < 0x80) this.#number(this.#value);
-    this.#spend(1);
+    this.#consume(1);
   }
 
   #prefix(byte: number): void {
@@ -117,9 +117,9 @@ export class SnapshotDecoder {
 
   /** Starts reading a field's bytes. The length may be zero. */
   #begin(length: number): void {
-    this.#run = length;
-    this.#runIsBlob = this.#field === blobField;
-    if (this.#runIsBlob) this.#blobBytes += length;
+    this.#fieldBytesLeft = length;
+    this.#fieldIsBlob = this.#field === blobField;
+    if (this.#fieldIsBlob) this.#blobBytes += length;
     this.#next('tag');
   }
 
@@ -129,9 +129,9 @@ export class SnapshotDecoder {
     this.#valueBytes = 0;
   }
 
-  #spend(bytes: number): void {
+  #consume(bytes: number): void {
     this.#messageLeft -= bytes;
-    if (this.#run > this.#messageLeft) throw malformed();
+    if (this.#fieldBytesLeft > this.#messageLeft) throw malformed();
     this.#endMessageWhenDone();
   }
 

@@ -2,9 +2,9 @@ import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import { BlockQueue } from './block-queue.ts';
 import type { EndpointTls } from './connection.ts';
 import type { SnapshotStream } from './endpoint.ts';
-import { EtcdFault, faultAt, toEtcdFault } from './etcd-fault.ts';
+import { EtcdFault, errorAtEndpoint, toEtcdFault } from './etcd-fault.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
-import { faultOfGrpcStatus } from './grpc-status.ts';
+import { errorOfGrpcStatus } from './grpc-status.ts';
 import { SnapshotDecoder } from './snapshot-decoder.ts';
 
 export interface SnapshotCall {
@@ -14,7 +14,7 @@ export interface SnapshotCall {
   readonly silenceMs?: number;
 }
 
-const defaultSilenceMs = 30_000;
+const defaultIdleTimeoutMs = 30_000;
 /** The size of the SHA-256 that etcd sends after the database. `remaining_bytes` excludes it. */
 const trailerBytes = 32;
 
@@ -29,9 +29,9 @@ export async function openSnapshot(url: string, call: SnapshotCall): Promise<Sna
   try {
     const totalBytes = await reader.totalBytes;
     return { totalBytes, chunks: reader.chunks() };
-  } catch (problem) {
+  } catch (error) {
     reader.close();
-    throw problem;
+    throw error;
   }
 }
 
@@ -43,17 +43,17 @@ class SnapshotReader {
   readonly #request: ClientHttp2Stream;
   readonly #queue: BlockQueue;
   readonly #decoder: SnapshotDecoder;
-  readonly #silenceMs: number;
+  readonly #idleTimeoutMs: number;
   /** Runs only while waiting for etcd, and not while the consumer applies backpressure. */
-  #silence: NodeJS.Timeout | null = null;
+  #idleTimer: NodeJS.Timeout | null = null;
   #receivedBytes = 0;
   #outcome: EtcdFault | null | undefined;
-  #settleTotal: { resolve(total: number): void; reject(problem: Error): void } | null = null;
+  #settleTotal: { resolve(total: number): void; reject(error: Error): void } | null = null;
 
-  constructor(url: string, { tls, signal, silenceMs = defaultSilenceMs }: SnapshotCall) {
+  constructor(url: string, { tls, signal, silenceMs = defaultIdleTimeoutMs }: SnapshotCall) {
     this.#url = url;
     this.#signal = signal;
-    this.#silenceMs = silenceMs;
+    this.#idleTimeoutMs = silenceMs;
     this.totalBytes = new Promise((resolve, reject) => {
       this.#settleTotal = { resolve, reject };
     });
@@ -66,10 +66,10 @@ class SnapshotReader {
       this.#queue.put(chunk, start, end);
     });
     this.#session = dialHttp2(url, tls);
-    this.#session.on('error', (problem) => this.#lost(problem));
+    this.#session.on('error', (error) => this.#onConnectionError(error));
     this.#request = grpcRequest(this.#session, 'Maintenance/Snapshot');
     this.#listen(this.#request);
-    this.#expectBytes();
+    this.#startIdleTimer();
     signal.addEventListener('abort', this.#onAbort, { once: true });
   }
 
@@ -90,24 +90,24 @@ class SnapshotReader {
   #listen(request: ClientHttp2Stream): void {
     request.on('response', (headers) => {
       const status = headers[':status'];
-      this.#outcome = faultOfGrpcStatus(headers);
+      this.#outcome = errorOfGrpcStatus(headers);
       if (status !== 200) this.#end(this.#unavailable(`received HTTP ${status}`));
     });
     request.on('trailers', (headers) => {
-      this.#outcome = faultOfGrpcStatus(headers);
+      this.#outcome = errorOfGrpcStatus(headers);
     });
-    request.on('data', (chunk: Buffer) => this.#take(chunk));
+    request.on('data', (chunk: Buffer) => this.#onData(chunk));
     request.on('end', () => this.#complete());
-    request.on('error', (problem) => this.#lost(problem));
+    request.on('error', (error) => this.#onConnectionError(error));
     request.on('close', () => this.#end(this.#unavailable('the connection was closed')));
   }
 
-  #take(chunk: Buffer): void {
-    this.#silence?.refresh();
+  #onData(chunk: Buffer): void {
+    this.#idleTimer?.refresh();
     try {
       this.#decoder.push(chunk);
-    } catch (problem) {
-      this.#end(toEtcdFault(problem));
+    } catch (error) {
+      this.#end(toEtcdFault(error));
       return;
     }
     const { databaseBytes } = this.#decoder;
@@ -118,35 +118,35 @@ class SnapshotReader {
 
   #complete(): void {
     const total = (this.#decoder.databaseBytes ?? 0) + trailerBytes;
-    if (this.#outcome) this.#end(faultAt(this.#url, this.#outcome));
+    if (this.#outcome) this.#end(errorAtEndpoint(this.#url, this.#outcome));
     else if (this.#outcome === undefined) this.#end(this.#unavailable('the connection was closed'));
     else if (this.#receivedBytes !== total || !this.#decoder.betweenMessages) {
-      const sentence = `received ${this.#receivedBytes} bytes of the snapshot, expected ${total}`;
-      this.#end(new EtcdFault('unexpected-answer', `${this.#url}: ${sentence}.`));
+      const message = `received ${this.#receivedBytes} bytes of the snapshot, expected ${total}`;
+      this.#end(new EtcdFault('unexpected-answer', `${this.#url}: ${message}.`));
     } else this.#end(null);
   }
 
-  #expectBytes(): void {
-    const sentence = `received no snapshot data for ${this.#silenceMs} ms`;
-    const silent = () => this.#end(new EtcdFault('deadline', `${this.#url}: ${sentence}.`));
-    this.#silence = setTimeout(silent, this.#silenceMs);
+  #startIdleTimer(): void {
+    const message = `received no snapshot data for ${this.#idleTimeoutMs} ms`;
+    const onIdle = () => this.#end(new EtcdFault('deadline', `${this.#url}: ${message}.`));
+    this.#idleTimer = setTimeout(onIdle, this.#idleTimeoutMs);
   }
 
-  #expectNothing(): void {
-    if (this.#silence !== null) clearTimeout(this.#silence);
-    this.#silence = null;
+  #stopIdleTimer(): void {
+    if (this.#idleTimer !== null) clearTimeout(this.#idleTimer);
+    this.#idleTimer = null;
   }
 
-  #lost(problem: Error): void {
-    this.#end(this.#unavailable(problem.message, problem));
+  #onConnectionError(error: Error): void {
+    this.#end(this.#unavailable(error.message, error));
   }
 
   /** Only the first call decides the result. */
-  #end(problem: EtcdFault | null): void {
-    this.#queue.end(problem);
-    if (problem !== null) this.#settleTotal?.reject(problem);
+  #end(error: EtcdFault | null): void {
+    this.#queue.end(error);
+    if (error !== null) this.#settleTotal?.reject(error);
     this.#settleTotal = null;
-    this.#expectNothing();
+    this.#stopIdleTimer();
     this.#signal.removeEventListener('abort', this.#onAbort);
     this.#session.destroy();
   }
@@ -154,12 +154,12 @@ class SnapshotReader {
   readonly #onAbort = () => this.#end(abortedAt(this.#url));
 
   #pause(): void {
-    this.#expectNothing();
+    this.#stopIdleTimer();
     this.#request.pause();
   }
 
   #resume(): void {
-    this.#expectBytes();
+    this.#startIdleTimer();
     this.#request.resume();
   }
 

@@ -10,23 +10,26 @@ import { readText } from './read-text.ts';
 /** Reading and rewriting an 8 GiB database takes minutes on a slow disk. */
 const maintenanceTimeoutMs = 15 * 60_000;
 
-type Upkeep = Pick<EtcdEndpoint, 'compact' | 'defragment' | 'disarm' | 'raise' | 'downgrade'>;
-type Roles = Pick<EtcdEndpoint, 'roles' | 'addRole' | 'deleteRole' | 'usersMark'>;
+type MaintenanceCalls = Pick<
+  EtcdEndpoint,
+  'compact' | 'defragment' | 'disarm' | 'raise' | 'downgrade'
+>;
+type RoleCalls = Pick<EtcdEndpoint, 'roles' | 'addRole' | 'deleteRole' | 'usersMark'>;
 
 /** Returns the database maintenance calls. */
-export function maintenanceCallsOf(connection: Connection): Upkeep {
+export function maintenanceCallsOf(connection: Connection): MaintenanceCalls {
   return {
     async compact(revision, options) {
       const request = { revision: String(revision), physical: true };
-      const bounds = { timeoutMs: maintenanceTimeoutMs, ...options };
-      const asked = connection.quorum(({ kv }, call) => kv.compact(request, call), bounds);
-      await asked.catch((problem) => {
-        if (!(problem instanceof EtcdFault) || problem.code !== 'compacted') throw problem;
+      const callOptions = { timeoutMs: maintenanceTimeoutMs, ...options };
+      const pending = connection.quorum(({ kv }, call) => kv.compact(request, call), callOptions);
+      await pending.catch((error) => {
+        if (!(error instanceof EtcdFault) || error.code !== 'compacted') throw error;
       });
     },
     async defragment(options) {
-      const bounds = { timeoutMs: maintenanceTimeoutMs, ...options };
-      await connection.local(({ maintenance }, call) => maintenance.defragment(call), bounds);
+      const callOptions = { timeoutMs: maintenanceTimeoutMs, ...options };
+      await connection.local(({ maintenance }, call) => maintenance.defragment(call), callOptions);
     },
     disarm: alarmCall('Deactivate', connection),
     raise: alarmCall('Activate', connection),
@@ -39,7 +42,10 @@ export function maintenanceCallsOf(connection: Connection): Upkeep {
   };
 }
 
-function alarmCall(action: 'Activate' | 'Deactivate', connection: Connection): Upkeep['disarm'] {
+function alarmCall(
+  action: 'Activate' | 'Deactivate',
+  connection: Connection,
+): MaintenanceCalls['disarm'] {
   return async ({ memberId, kind }, options) => {
     const alarm = kind === 'corrupt' ? 'Corrupt' : 'Nospace';
     const request = { action, memberID: idToWire(memberId), alarm } as const;
@@ -50,7 +56,7 @@ function alarmCall(action: 'Activate' | 'Deactivate', connection: Connection): U
 /**
  * Returns the role calls. They work even on a full database, where etcd rejects only key writes.
  */
-export function rolesOf(connection: Connection): Roles {
+export function rolesOf(connection: Connection): RoleCalls {
   return {
     async roles(options) {
       return (await connection.quorum(({ auth }, call) => auth.roleList(call), options)).roles;
@@ -59,12 +65,12 @@ export function rolesOf(connection: Connection): Roles {
       await connection.quorum(({ auth }, call) => auth.roleAdd({ name }, call), options);
     },
     async usersMark(options) {
-      const asked = connection.quorum(({ auth }, call) => auth.authStatus(call), options);
-      const answer = await asked.catch((problem: unknown) => {
-        if (problem instanceof EtcdFault && problem.message.includes('AuthStatus')) return null;
-        throw problem;
+      const pending = connection.quorum(({ auth }, call) => auth.authStatus(call), options);
+      const response = await pending.catch((error: unknown) => {
+        if (error instanceof EtcdFault && error.message.includes('AuthStatus')) return null;
+        throw error;
       });
-      return answer && `${answer.authRevision}${answer.enabled ? ' on' : ''}`;
+      return response && `${response.authRevision}${response.enabled ? ' on' : ''}`;
     },
     async deleteRole(role, options) {
       await connection.quorum(({ auth }, call) => auth.roleDelete({ role }, call), options);
@@ -125,7 +131,7 @@ export async function readVersions(
   try {
     const { etcdcluster: cluster, storage } = versionsSchema.parse(JSON.parse(text));
     return { cluster, storage };
-  } catch (problem) {
-    throw new EtcdFault('unexpected-answer', `${url} did not report its version.`, problem);
+  } catch (error) {
+    throw new EtcdFault('unexpected-answer', `${url} did not report its version.`, error);
   }
 }

@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { EtcdFault } from './etcd-fault.ts';
-import { decodeWatchAnswer, type WatchAnswer } from './watch-messages.ts';
+import { decodeWatchAnswer, type WatchResponse } from './watch-messages.ts';
 
 const prefixBytes = 5;
 /** A longer message is decoded in pieces of about this size. */
@@ -10,13 +10,13 @@ const pieceBytes = 2 * 1024 * 1024;
  * Decodes the gRPC stream of a watch. One message can hold a million events, or a thousand large
  * revisions, so a long one is yielded as several partial answers while it arrives.
  */
-export async function* answersIn(chunks: AsyncIterable<Buffer>): AsyncGenerator<WatchAnswer> {
-  let first: WatchAnswer | null = null;
+export async function* answersIn(chunks: AsyncIterable<Buffer>): AsyncGenerator<WatchResponse> {
+  let first: WatchResponse | null = null;
   for await (const { bytes, isLast } of piecesIn(chunks)) {
-    const answer = decodeWatchAnswer(bytes);
+    const response = decodeWatchAnswer(bytes);
     // The events are the last fields of a message, so the first piece has all the others.
-    first ??= { ...answer, events: [] };
-    yield { ...first, events: answer.events, isPartial: first.isPartial || !isLast };
+    first ??= { ...response, events: [] };
+    yield { ...first, events: response.events, isPartial: first.isPartial || !isLast };
     if (isLast) first = null;
   }
 }
@@ -25,38 +25,38 @@ export async function* answersIn(chunks: AsyncIterable<Buffer>): AsyncGenerator<
 async function* piecesIn(
   chunks: AsyncIterable<Buffer>,
 ): AsyncGenerator<{ readonly bytes: Buffer; readonly isLast: boolean }> {
-  let held: Buffer[] = [];
-  let heldBytes = 0;
+  let buffered: Buffer[] = [];
+  let bufferedBytes = 0;
   let neededBytes = prefixBytes;
   /** The bytes of the current message that have not been yielded; null between messages. */
-  let left: number | null = null;
+  let remainingBytes: number | null = null;
   for await (const chunk of chunks) {
-    held.push(chunk);
-    heldBytes += chunk.length;
-    if (heldBytes < neededBytes) continue;
-    let rest = held.length === 1 ? chunk : Buffer.concat(held);
-    while (rest.length >= (left ?? prefixBytes)) {
-      if (left === null) {
+    buffered.push(chunk);
+    bufferedBytes += chunk.length;
+    if (bufferedBytes < neededBytes) continue;
+    let rest = buffered.length === 1 ? chunk : Buffer.concat(buffered);
+    while (rest.length >= (remainingBytes ?? prefixBytes)) {
+      if (remainingBytes === null) {
         if (rest[0] !== 0)
           throw new EtcdFault(
             'unexpected-answer',
             'etcd sent compressed watch events, which e2d does not support.',
           );
-        [left, rest] = [rest.readUInt32BE(1), rest.subarray(prefixBytes)];
+        [remainingBytes, rest] = [rest.readUInt32BE(1), rest.subarray(prefixBytes)];
       } else {
-        yield { bytes: rest.subarray(0, left), isLast: true };
-        [left, rest] = [null, rest.subarray(left)];
+        yield { bytes: rest.subarray(0, remainingBytes), isLast: true };
+        [remainingBytes, rest] = [null, rest.subarray(remainingBytes)];
       }
     }
     const cut = rest.length >= pieceBytes ? endOfWholeFields(rest) : 0;
-    if (left !== null && cut > 0) {
+    if (remainingBytes !== null && cut > 0) {
       yield { bytes: rest.subarray(0, cut), isLast: false };
-      [left, rest] = [left - cut, rest.subarray(cut)];
+      [remainingBytes, rest] = [remainingBytes - cut, rest.subarray(cut)];
     }
     // Doubling keeps the copying linear when a single event is longer than a piece.
-    neededBytes = Math.min(left ?? prefixBytes, Math.max(pieceBytes, 2 * rest.length));
-    held = rest.length === 0 ? [] : [rest];
-    heldBytes = rest.length;
+    neededBytes = Math.min(remainingBytes ?? prefixBytes, Math.max(pieceBytes, 2 * rest.length));
+    buffered = rest.length === 0 ? [] : [rest];
+    bufferedBytes = rest.length;
   }
 }
 

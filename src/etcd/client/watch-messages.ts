@@ -9,7 +9,7 @@ export interface WatchedEvent {
 }
 
 /** One watch response. */
-export interface WatchAnswer {
+export interface WatchResponse {
   /**
    * The member's current revision. In the first answer, it is the revision when the watch began.
    */
@@ -38,7 +38,7 @@ export function encodeWatch(
  * @throws EtcdFault `compacted` if the requested revision was compacted, or etcd's own error if it
  * cancels the watch for another reason.
  */
-export function decodeWatchAnswer(message: Buffer): WatchAnswer {
+export function decodeWatchAnswer(message: Buffer): WatchResponse {
   const response = decodeMessage('WatchResponse', message);
   const compacted = response.compactRevision.toNumber();
   if (compacted > 0) throw new CompactedFault(compacted);

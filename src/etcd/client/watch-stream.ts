@@ -1,10 +1,10 @@
 import type { ClientHttp2Session } from 'node:http2';
 import type { EndpointTls } from './connection.ts';
-import { CompactedFault, EtcdFault, faultAt } from './etcd-fault.ts';
+import { CompactedFault, EtcdFault, errorAtEndpoint } from './etcd-fault.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
-import { faultOfGrpcStatus } from './grpc-status.ts';
+import { errorOfGrpcStatus } from './grpc-status.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
-import type { WatchAnswer } from './watch-messages.ts';
+import type { WatchResponse } from './watch-messages.ts';
 
 export interface WatchCall {
   readonly tls?: EndpointTls | undefined;
@@ -27,61 +27,61 @@ const pingEveryMs = 10_000;
  * Fragments are requested only for an answer that is too large for gRPC. The time that etcd needs
  * to split an answer is quadratic in its events: minutes for 150,000 deleted keys.
  */
-export async function* watchAllKeys(url: string, call: WatchCall): AsyncGenerator<WatchAnswer> {
+export async function* watchAllKeys(url: string, call: WatchCall): AsyncGenerator<WatchResponse> {
   let { from } = call;
   for (let inFragments = false; ; inFragments = !inFragments) {
     try {
-      for await (const answer of answersOf(url, { ...call, from }, inFragments)) {
-        const last = answer.events.at(-1)?.revision;
-        yield answer;
-        if (last === undefined || answer.isPartial) continue;
+      for await (const response of watchResponses(url, { ...call, from }, inFragments)) {
+        const last = response.events.at(-1)?.revision;
+        yield response;
+        if (last === undefined || response.isPartial) continue;
         from = last + 1;
         if (inFragments) break;
       }
-    } catch (problem) {
-      const isTooLong = problem instanceof EtcdFault && tooLong.test(problem.message);
-      if (!isTooLong || inFragments) throw problem;
+    } catch (error) {
+      const isTooLong = error instanceof EtcdFault && tooLong.test(error.message);
+      if (!isTooLong || inFragments) throw error;
     }
   }
 }
 
-async function* answersOf(
+async function* watchResponses(
   url: string,
   { tls, from, signal }: WatchCall,
   inFragments: boolean,
-): AsyncGenerator<WatchAnswer> {
+): AsyncGenerator<WatchResponse> {
   const { answersIn, encodeWatch } = await loadEtcd3();
-  const failed = (text: string, cause?: unknown) =>
+  const watchError = (text: string, cause?: unknown) =>
     new EtcdFault(signal.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
-  if (signal.aborted) throw failed('the request was cancelled.');
+  if (signal.aborted) throw watchError('the request was cancelled.');
   const session = dialHttp2(url, tls);
-  const end = () => session.destroy();
-  signal.addEventListener('abort', end, { once: true });
+  const closeSession = () => session.destroy();
+  signal.addEventListener('abort', closeSession, { once: true });
   const stopPinging = keepPinging(session);
   try {
     const request = grpcRequest(session, 'Watch/Watch', {
       message: encodeWatch(from, { inFragments }),
       stays: true,
     });
-    session.on('error', (problem) => request.destroy(problem));
+    session.on('error', (error) => request.destroy(error));
     // The reader gets the error. Once there is no reader, an unhandled error would crash the
     // process.
     request.on('error', () => undefined);
     let outcome: EtcdFault | null | undefined;
-    const note = (headers: Parameters<typeof faultOfGrpcStatus>[0]) => {
-      outcome ??= faultOfGrpcStatus(headers);
+    const recordStatus = (headers: Parameters<typeof errorOfGrpcStatus>[0]) => {
+      outcome ??= errorOfGrpcStatus(headers);
     };
-    request.once('response', note).once('trailers', note);
+    request.once('response', recordStatus).once('trailers', recordStatus);
     yield* answersIn(request);
-    throw outcome ?? failed('the watch ended.');
-  } catch (problem) {
-    if (signal.aborted) throw failed('the request was cancelled.', problem);
-    if (problem instanceof CompactedFault) throw problem;
-    if (problem instanceof EtcdFault) throw faultAt(url, problem);
-    throw failed('the watch was interrupted.', problem);
+    throw outcome ?? watchError('the watch ended.');
+  } catch (error) {
+    if (signal.aborted) throw watchError('the request was cancelled.', error);
+    if (error instanceof CompactedFault) throw error;
+    if (error instanceof EtcdFault) throw errorAtEndpoint(url, error);
+    throw watchError('the watch was interrupted.', error);
   } finally {
     stopPinging();
-    signal.removeEventListener('abort', end);
+    signal.removeEventListener('abort', closeSession);
     session.destroy();
   }
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { syncFolder } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-folder.ts';
 
 /**
  * Replaces a file atomically, so a crash leaves either the old or the new text. Only the owner can
@@ -16,5 +16,5 @@ export async function writeFileAtomically(path: string, text: string): Promise<v
     await rm(temporary, { force: true });
     throw error;
   }
-  await syncFolder(dirname(path));
+  await syncDirectory(dirname(path));
 }

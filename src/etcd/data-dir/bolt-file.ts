@@ -42,11 +42,11 @@ async function inspect(file: FileHandle): Promise<BoltFile> {
   if (meta === null) {
     return { kind: 'damaged', problem: 'both of its header pages are invalid' };
   }
-  const leastBytes = meta.pageCount * meta.pageSize;
-  if (size < leastBytes) {
+  const minBytes = meta.pageCount * meta.pageSize;
+  if (size < minBytes) {
     return {
       kind: 'damaged',
-      problem: `it has ${size} bytes, but its header requires ${leastBytes}`,
+      problem: `it has ${size} bytes, but its header requires ${minBytes}`,
     };
   }
   return { kind: 'sound', rootBuckets: await rootBuckets(file, meta) };

@@ -6,7 +6,7 @@ const elementBytes = 16;
 const leafFlag = 0x02;
 const branchFlag = 0x01;
 /** No bbolt tree is this deep unless it has a cycle. */
-const deepest = 64;
+const maxDepth = 64;
 
 /** A page with its overflow pages, or an inline page in a bucket's value. */
 export type Page = Buffer;
@@ -31,7 +31,7 @@ export async function withBoltTree<T>(
   const file = await open(path, 'r');
   try {
     const meta = await newestMeta(file);
-    if (meta === null) throw damaged();
+    if (meta === null) throw throwDamaged();
     const tree = new Tree(file, meta);
     return await read(tree, await tree.page(meta.rootPage));
   } finally {
@@ -50,24 +50,24 @@ export class Tree {
 
   async page(id: number): Promise<Page> {
     const { pageSize, pageCount } = this.#meta;
-    if (id >= pageCount) throw damaged();
+    if (id >= pageCount) throw throwDamaged();
     const header = await readAt(this.#file, id * pageSize, headerBytes);
     const pages = 1 + (header?.readUInt32LE(12) ?? 0);
-    if (id + pages > pageCount) throw damaged();
-    return (await readAt(this.#file, id * pageSize, pages * pageSize)) ?? damaged();
+    if (id + pages > pageCount) throw throwDamaged();
+    return (await readAt(this.#file, id * pageSize, pages * pageSize)) ?? throwDamaged();
   }
 
   async bucket(root: Page, name: string): Promise<Page> {
     const value = await this.valueOf(root, name);
-    if (value === null || value.length < headerBytes) throw damaged();
+    if (value === null || value.length < headerBytes) throw throwDamaged();
     const id = Number(value.readBigUInt64LE(0));
     return id === 0 ? value.subarray(headerBytes) : this.page(id);
   }
 
   async valueOf(page: Page, name: string): Promise<Buffer | null> {
-    const wanted = Buffer.from(name);
-    const leaf = await this.#leaf(page, ({ key }) => Buffer.compare(key, wanted) <= 0);
-    return leaf.find(({ key }) => key.equals(wanted))?.value ?? null;
+    const target = Buffer.from(name);
+    const leaf = await this.#leaf(page, ({ key }) => Buffer.compare(key, target) <= 0);
+    return leaf.find(({ key }) => key.equals(target))?.value ?? null;
   }
 
   /**
@@ -79,7 +79,7 @@ export class Tree {
 
   /** Yields all entries of a bucket in reverse order. */
   async *backwards(page: Page, depth = 0): AsyncGenerator<Pick<Element, 'key' | 'value'>> {
-    if (depth > deepest) throw damaged();
+    if (depth > maxDepth) throw throwDamaged();
     for (const element of elementsOf(page).reverse()) {
       if ((page.readUInt16LE(8) & leafFlag) !== 0) yield element;
       else yield* this.backwards(await this.page(element.child), depth + 1);
@@ -91,28 +91,31 @@ export class Tree {
   }
 
   /**
-   * Finds a leaf. On each level, it follows the last branch that matches `isOnTheWay`, or the
+   * Finds a leaf. On each level, it follows the last branch that matches `shouldFollow`, or the
    * first.
    */
-  async #leaf(page: Page, isOnTheWay: (element: Element) => boolean): Promise<readonly Element[]> {
+  async #leaf(
+    page: Page,
+    shouldFollow: (element: Element) => boolean,
+  ): Promise<readonly Element[]> {
     let at = page;
-    for (let depth = 0; depth < deepest; depth += 1) {
+    for (let depth = 0; depth < maxDepth; depth += 1) {
       const elements = elementsOf(at);
       if ((at.readUInt16LE(8) & leafFlag) !== 0) return elements;
-      const next = elements.findLast(isOnTheWay) ?? elements[0];
+      const next = elements.findLast(shouldFollow) ?? elements[0];
       if (next === undefined) break;
       at = await this.page(next.child);
     }
-    throw damaged();
+    throw throwDamaged();
   }
 }
 
 function elementsOf(page: Page): Element[] {
-  if (page.length < headerBytes) throw damaged();
+  if (page.length < headerBytes) throw throwDamaged();
   const flags = page.readUInt16LE(8);
   const count = page.readUInt16LE(10);
-  if ((flags & (leafFlag | branchFlag)) === 0) throw damaged();
-  if (headerBytes + count * elementBytes > page.length) throw damaged();
+  if ((flags & (leafFlag | branchFlag)) === 0) throw throwDamaged();
+  if (headerBytes + count * elementBytes > page.length) throw throwDamaged();
   return Array.from({ length: count }, (_, index) => {
     const at = headerBytes + index * elementBytes;
     if ((flags & branchFlag) !== 0) {
@@ -127,6 +130,6 @@ function elementsOf(page: Page): Element[] {
   });
 }
 
-function damaged(): never {
+function throwDamaged(): never {
   throw new InvalidDatabase('it is not a valid etcd database');
 }

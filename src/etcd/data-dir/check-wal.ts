@@ -63,7 +63,7 @@ function scan(bytes: Buffer, tail: WalTail, isLast: boolean): number | null {
     const record = recordAt(bytes, offset);
     // The first record of a file carries over the checksum of the previous file.
     const isFirst = offset === 0 && record?.type === recordTypes.crc;
-    if (record !== null && (isFirst || (offset > 0 && follows(record, crc)))) {
+    if (record !== null && (isFirst || (offset > 0 && continuesChecksum(record, crc)))) {
       if (record.type === recordTypes.entry) tail.add(entryIn(record.data));
       [offset, crc] = [record.nextOffset, record.crc];
       continue;
@@ -78,7 +78,7 @@ function scan(bytes: Buffer, tail: WalTail, isLast: boolean): number | null {
   }
 }
 
-function follows(record: WalRecord, crc: number): boolean {
+function continuesChecksum(record: WalRecord, crc: number): boolean {
   const isKnown = record.type >= recordTypes.metadata && record.type <= recordTypes.snapshot;
   return record.isWhole && isKnown && crc32c(record.data, crc) === record.crc;
 }
@@ -90,7 +90,7 @@ function findAnchor(bytes: Buffer, from: number): WalRecord | null {
     if (bytes[at + 8] !== 0x08 || bytes[at + 10] !== 0x10) continue;
     const record = recordAt(bytes, at);
     const next = record && recordAt(bytes, record.nextOffset);
-    if (record !== null && next !== null && follows(next, record.crc)) return record;
+    if (record !== null && next !== null && continuesChecksum(next, record.crc)) return record;
   }
   return null;
 }
@@ -129,12 +129,12 @@ class WalTail {
   }
 
   add(entry: LoggedEntry): void {
-    const place = entry.index - this.#index - 1;
-    this.#hasGap = place > (this.#isInterrupted ? 0 : this.#entries.length);
+    const position = entry.index - this.#index - 1;
+    this.#hasGap = position > (this.#isInterrupted ? 0 : this.#entries.length);
     if (this.#hasGap) return;
     this.#isInterrupted = false;
-    this.#entries.length = Math.max(0, place);
-    if (place < 0) this.#termBefore = entry.term;
+    this.#entries.length = Math.max(0, position);
+    if (position < 0) this.#termBefore = entry.term;
     else this.#entries.push(entry);
   }
 

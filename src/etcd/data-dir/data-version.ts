@@ -23,16 +23,16 @@ export async function readDataVersion(dataDir: string): Promise<string | null> {
           tree.bucket(root, 'meta').then((bucket) => tree.valueOf(bucket, 'storageVersion')),
         ]),
     );
-    const version = told(cluster);
+    const version = parseVersion(cluster);
     if (version === null || undecided.test(version)) return null;
-    return higherOf(version, told(storage) ?? version);
+    return higherOf(version, parseVersion(storage) ?? version);
   } catch {
     // Reporting damaged data is left to etcd.
     return null;
   }
 }
 
-function told(value: Buffer | null): string | null {
+function parseVersion(value: Buffer | null): string | null {
   const text = value?.toString('latin1') ?? '';
   return /^\d+\.\d+\.\d+$/.test(text) ? text : null;
 }

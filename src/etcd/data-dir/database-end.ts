@@ -13,14 +13,14 @@ export interface DatabaseEnd {
  */
 export function readDatabaseEnd(path: string): Promise<DatabaseEnd> {
   return withBoltTree(path, async (tree, root) => {
-    const told = await tree.bucket(root, 'meta');
-    const index = await tree.valueOf(told, 'consistent_index');
+    const metaBucket = await tree.bucket(root, 'meta');
+    const index = await tree.valueOf(metaBucket, 'consistent_index');
     // A key's first eight bytes are its revision. If the latest revisions were compacted away, etcd
     // uses the compact revision.
     const revisions = [
       await tree.lastKey(await tree.bucket(root, 'key')),
-      await tree.valueOf(told, 'scheduledCompactRev'),
-      await tree.valueOf(told, 'finishedCompactRev'),
+      await tree.valueOf(metaBucket, 'scheduledCompactRev'),
+      await tree.valueOf(metaBucket, 'finishedCompactRev'),
     ];
     return { index: numberIn(index), revision: Math.max(1, ...revisions.map(numberIn)) };
   });

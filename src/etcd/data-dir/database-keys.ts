@@ -36,10 +36,10 @@ export function readKeysAt(
       const name = key.toString('latin1');
       if (!found.has(name)) found.set(name, value === null ? null : markOf(value));
     }
-    const there = [...found].flatMap(([key, mark]) =>
-      mark === null ? [] : [[key, mark] as const],
+    const existing = [...found].flatMap(([key, fingerprint]) =>
+      fingerprint === null ? [] : [[key, fingerprint] as const],
     );
-    return new Map(there);
+    return new Map(existing);
   });
 }
 

@@ -10,7 +10,7 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 export async function ensureDataDir(directory: string): Promise<void> {
   try {
     // Node's recursive mkdir loops forever on a file system that refuses directories, like /proc.
-    for (const folder of await missingDirectories(directory)) await makeFolder(folder);
+    for (const path of await missingDirectories(directory)) await makeDirectory(path);
     const { mode } = await stat(directory);
     if ((mode & 0o777) !== 0o700) await chmod(directory, 0o700);
   } catch (error) {
@@ -22,8 +22,8 @@ export async function ensureDataDir(directory: string): Promise<void> {
   }
 }
 
-async function makeFolder(folder: string): Promise<void> {
-  await mkdir(folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+async function makeDirectory(path: string): Promise<void> {
+  await mkdir(path, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error;
   });
 }
@@ -34,9 +34,9 @@ async function makeFolder(folder: string): Promise<void> {
  */
 async function remedyFor(directory: string, error: unknown): Promise<string> {
   if ((error as NodeJS.ErrnoException).code === 'EROFS') return readOnlyRemedy;
-  if (!isForbidden(error)) return 'Use a directory that the e2d user can write to.';
+  if (!isPermissionError(error)) return 'Use a directory that the e2d user can write to.';
   const [user, group] = [process.geteuid?.() ?? 0, process.getegid?.() ?? 0];
-  const existing = await firstSeen(directory);
+  const existing = await nearestVisible(directory);
   if (existing !== null && existing !== directory) {
     return `User ${user} cannot access ${existing}. Grant access, or use a directory elsewhere.`;
   }
@@ -51,24 +51,24 @@ async function remedyFor(directory: string, error: unknown): Promise<string> {
  * Returns the directory itself, or the nearest visible ancestor if permissions hide it. Null if the
  * directory does not exist.
  */
-async function firstSeen(directory: string): Promise<string | null> {
+async function nearestVisible(directory: string): Promise<string | null> {
   return lstat(directory).then(
     () => directory,
-    (unseen) => (isForbidden(unseen) ? firstSeen(dirname(directory)) : null),
+    (statError) => (isPermissionError(statError) ? nearestVisible(dirname(directory)) : null),
   );
 }
 
 /** Returns the directories that must be created for this path, outermost first. */
 async function missingDirectories(directory: string): Promise<readonly string[]> {
-  const isThere = await lstat(directory).then(
+  const exists = await lstat(directory).then(
     () => true,
     () => false,
   );
-  if (isThere || dirname(directory) === directory) return [];
+  if (exists || dirname(directory) === directory) return [];
   return [...(await missingDirectories(dirname(directory))), directory];
 }
 
-function isForbidden(error: unknown): boolean {
+function isPermissionError(error: unknown): boolean {
   return ['EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '');
 }
 
@@ -79,7 +79,7 @@ function isForbidden(error: unknown): boolean {
  */
 export async function ensureStateDir(directory: string): Promise<void> {
   const ownUid = process.geteuid?.();
-  await refuseForeignDirectory('state', directory);
+  await assertOwnDirectory('state', directory);
   await ensureDataDir(directory);
   const names = await readdir(directory);
   for (const name of names) {
@@ -103,10 +103,7 @@ export async function ensureStateDir(directory: string): Promise<void> {
  * Throws `E2D_STATE_DIR` if the directory exists and belongs to another user. That is probably the
  * user that e2d normally runs as, and files created by this user would block it.
  */
-export async function refuseForeignDirectory(
-  kind: 'data' | 'state',
-  directory: string,
-): Promise<void> {
+export async function assertOwnDirectory(kind: 'data' | 'state', directory: string): Promise<void> {
   const ownUid = process.geteuid?.();
   const owner = await stat(directory).then(
     ({ uid }) => uid,

@@ -76,14 +76,14 @@ const ledgerSchema = z.object({ seenAtMs: z.number(), agesMs: z.record(z.string(
 type Ledger = z.infer<typeof ledgerSchema>;
 
 /** Ledgers that a full disk could not store, by path. The data must keep aging in that case too. */
-const unwritten = new Map<string, Ledger>();
+const unsavedLedgers = new Map<string, Ledger>();
 
 /** Returns the ages of the directories by name. Without a ledger, all ages start at zero. */
 async function agesOf(
   moved: readonly Moved[],
   { ledger, now, policy }: ExpiryOptions,
 ): Promise<Readonly<Record<string, number>>> {
-  const before = unwritten.get(ledger) ?? (await readLedger(ledger));
+  const before = unsavedLedgers.get(ledger) ?? (await readLedger(ledger));
   const nowMs = now.getTime();
   const sinceMs = (thenMs: number) => Math.min(Math.max(0, nowMs - thenMs), policy.minAgeMs / 2);
   const stepMs = before === null ? 0 : sinceMs(before.seenAtMs);
@@ -95,11 +95,11 @@ async function agesOf(
       return [name, ageMs];
     }),
   );
-  const seen: Ledger = { seenAtMs: nowMs, agesMs };
+  const updated: Ledger = { seenAtMs: nowMs, agesMs };
   // A failed write must not stop the expiry, which matters most on a full disk.
-  await writeFileAtomically(ledger, `${JSON.stringify(seen)}\n`).then(
-    () => unwritten.delete(ledger),
-    () => unwritten.set(ledger, seen),
+  await writeFileAtomically(ledger, `${JSON.stringify(updated)}\n`).then(
+    () => unsavedLedgers.delete(ledger),
+    () => unsavedLedgers.set(ledger, updated),
   );
   return agesMs;
 }

@@ -1,11 +1,11 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Identity } from '../../../machines/facts.ts';
-import { syncFolder } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-folder.ts';
 import { readIdentity } from './identity-file.ts';
 import { moveAside } from './move-aside.ts';
 
-interface Folders {
+interface Directories {
   readonly dataDir: string;
   readonly stateDir: string;
 }
@@ -17,20 +17,20 @@ interface Folders {
  */
 export async function prepareFirstStart(
   identity: Identity,
-  { dataDir, stateDir }: Folders,
+  { dataDir, stateDir }: Directories,
 ): Promise<void> {
-  if (!hasBegun(identity) || hasBegun(await readIdentity(stateDir))) return;
+  if (!hasLaunchedBootstrap(identity) || hasLaunchedBootstrap(await readIdentity(stateDir))) return;
   await makeMemberDirectory(dataDir);
 }
 
-function hasBegun(identity: Identity | null): boolean {
+function hasLaunchedBootstrap(identity: Identity | null): boolean {
   const plan = identity?.plan;
   return plan?.stage === 'launched' && plan.plan.snapshot === undefined;
 }
 
 async function makeMemberDirectory(dataDir: string): Promise<void> {
   await mkdir(join(dataDir, 'member'), { recursive: true, mode: 0o700 });
-  await syncFolder(dataDir);
+  await syncDirectory(dataDir);
 }
 
 /**

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Identity } from '../../../machines/facts.ts';
-import { explainDiskTrouble } from '../../errors/disk-trouble.ts';
+import { explainDiskError } from '../../errors/disk-trouble.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { unknownStoredFields } from '../../errors/fields-of-later.ts';
 import { settingsSchema } from '../membership/cluster-record.ts';
@@ -106,7 +106,7 @@ export async function readIdentity(stateDir: string): Promise<Identity | null> {
     content = await readSmallFile(path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    const explained = explainDiskTrouble(error);
+    const explained = explainDiskError(error);
     throw explained instanceof E2dError ? explained : unreadable(path, textOf(error), error);
   }
   return parseIdentity(content, path);
@@ -137,8 +137,8 @@ function parseIdentity(content: string, path: string): Identity {
   const parsed = identitySchema.safeParse(json);
   if (parsed.success) return parsed.data;
   const first = parsed.error.issues[0];
-  const place = first === undefined || first.path.length === 0 ? 'it' : first.path.join('.');
-  throw unreadable(path, `${place} is invalid (${first?.message ?? 'unknown'})`, parsed.error);
+  const field = first === undefined || first.path.length === 0 ? 'it' : first.path.join('.');
+  throw unreadable(path, `${field} is invalid (${first?.message ?? 'unknown'})`, parsed.error);
 }
 
 function unreadable(path: string, problem: string, cause: unknown): E2dError {

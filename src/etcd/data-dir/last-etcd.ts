@@ -4,7 +4,7 @@ import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { readPidFile } from '../process/pid-file.ts';
 import { writeFileAtomically } from './atomic-file.ts';
-import { stampOf } from './data-stamp.ts';
+import { dataFingerprintOf } from './data-stamp.ts';
 import { readSmallFile } from './small-file.ts';
 
 const versionSchema = z.string().regex(/^\d+\.\d+\.\d+$/);
@@ -53,12 +53,12 @@ export async function readLastEtcd(stateDir: string, dataDir?: string): Promise<
   }
   const { version = null, previous } = parse(text) ?? {};
   if (previous === undefined || dataDir === undefined) return version;
-  return (await dataStamp(dataDir)) === previous.stamp ? previous.version : version;
+  return (await dataFingerprint(dataDir)) === previous.stamp ? previous.version : version;
 }
 
 /** Returns null if there is no data, or if it changes while it is read. */
-export function dataStamp(dataDir: string): Promise<string | null> {
-  return stampOf(join(dataDir, 'member')).catch(() => null);
+export function dataFingerprint(dataDir: string): Promise<string | null> {
+  return dataFingerprintOf(join(dataDir, 'member')).catch(() => null);
 }
 
 function parse(text: string): LastEtcd | undefined {

@@ -22,10 +22,10 @@ export async function readLoggedAddresses(
   const found = new Map<MemberId, readonly string[]>();
   for (const name of (await walNamesIn(directory)).slice(-2)) {
     const bytes = await readWritten(join(directory, name));
-    for (const at of recordsIn(bytes)) {
+    for (const record of recordsIn(bytes)) {
       // Normal entries have type 0, and can be skipped after their first byte.
-      if (at.type !== recordTypes.entry || at.data[0] !== 0x08) continue;
-      const change = changeIn(at.data);
+      if (record.type !== recordTypes.entry || record.data[0] !== 0x08) continue;
+      const change = changeIn(record.data);
       if (change !== null) found.set(...change);
     }
   }

@@ -2,7 +2,7 @@ import { lstat, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { nullIfMissing } from '../../files/missing.ts';
-import { syncFolder } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-folder.ts';
 
 const movedName = /^member\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.[a-z0-9-]+$/;
 
@@ -18,19 +18,19 @@ export async function moveAside(
 ): Promise<string | null> {
   const from = join(dataDir, 'member');
   const time = `${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, '')}Z`;
-  const word = reason
+  const slug = reason
     .toLowerCase()
     .replaceAll(/[^a-z0-9]+/g, '-')
     .replaceAll(/^-|-$/g, '');
-  const to = join(dataDir, `member.${time}.${word === '' ? 'unknown' : word}`);
-  if (await exists(to)) throw refusal(from, `${to} already exists`);
+  const to = join(dataDir, `member.${time}.${slug === '' ? 'unknown' : slug}`);
+  if (await exists(to)) throw moveAsideError(from, `${to} already exists`);
   try {
     await rename(from, to);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw refusal(from, textOf(error), error);
+    throw moveAsideError(from, textOf(error), error);
   }
-  await syncFolder(dataDir);
+  await syncDirectory(dataDir);
   return to;
 }
 
@@ -47,7 +47,7 @@ async function exists(path: string): Promise<boolean> {
   return (await lstat(path).catch(nullIfMissing)) !== null;
 }
 
-function refusal(from: string, problem: string, cause?: unknown): E2dError {
+function moveAsideError(from: string, problem: string, cause?: unknown): E2dError {
   return new E2dError(`Cannot move aside the data in ${from} (S3): ${problem}.`, {
     code: 'E2D_MOVE_ASIDE',
     remedy: `Check that ${from} is a directory on the same file system as the data directory.`,

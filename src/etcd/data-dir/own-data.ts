@@ -1,15 +1,15 @@
 import { lstat, open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { HostSurvey } from '../../../machines/disk-facts.ts';
+import type { HostCheck } from '../../../machines/disk-facts.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { readBoltFile } from './bolt-file.ts';
-import { stampOf } from './data-stamp.ts';
+import { dataFingerprintOf } from './data-stamp.ts';
 import { readDatabaseMembers } from './database-members.ts';
 import { inaccessibleData } from './unseen-data.ts';
 import { readWalFiles } from './wal-files.ts';
 import { readOwner } from './wal-owner.ts';
 
-type Found = Omit<HostSurvey, 'stamp'>;
+type Found = Omit<HostCheck, 'stamp'>;
 
 const none: Found = { data: { kind: 'none' }, abandonedStart: false };
 const abandoned: Found = { data: { kind: 'none' }, abandonedStart: true };
@@ -35,16 +35,16 @@ type Access = 'as-etcd' | 'for-reading';
 export async function inspectDataDir(
   dataDir: string,
   access: Access = 'as-etcd',
-): Promise<HostSurvey> {
+): Promise<HostCheck> {
   try {
-    const found = await survey(dataDir, access);
-    return { ...found, stamp: await stampOf(join(dataDir, 'member')) };
+    const found = await inspectContents(dataDir, access);
+    return { ...found, stamp: await dataFingerprintOf(join(dataDir, 'member')) };
   } catch (error) {
     return { data: await inaccessibleData(dataDir, error), abandonedStart: false, stamp: null };
   }
 }
 
-async function survey(dataDir: string, access: Access): Promise<Found> {
+async function inspectContents(dataDir: string, access: Access): Promise<Found> {
   const names = await namesIn(dataDir);
   if (names === null) return none;
   if (names.includes('proxy')) {
@@ -60,25 +60,25 @@ async function survey(dataDir: string, access: Access): Promise<Found> {
   );
 }
 
-async function inspectMemberDir(folder: string, access: Access): Promise<Found> {
-  if (!(await stat(folder)).isDirectory()) return unreadable(`${folder} is not a directory`);
-  await expectUsable(folder, access);
-  const wal = await readWalFiles(join(folder, 'wal'));
-  if (wal.kind === 'missing') return inspectMemberWithoutWal(folder);
+async function inspectMemberDir(dir: string, access: Access): Promise<Found> {
+  if (!(await stat(dir)).isDirectory()) return unreadable(`${dir} is not a directory`);
+  await assertAccessible(dir, access);
+  const wal = await readWalFiles(join(dir, 'wal'));
+  if (wal.kind === 'missing') return inspectMemberWithoutWal(dir);
   if (wal.kind === 'unused') return abandoned;
   // etcd decides whether its own files are intact.
-  const member = await readOwner(join(folder, 'wal')).catch(() => null);
+  const member = await readOwner(join(dir, 'wal')).catch(() => null);
   return { data: { kind: 'readable', member }, abandonedStart: false };
 }
 
 /**
  * Rejects at the first file that etcd could not open. That says nothing about the file's content.
  */
-async function expectUsable(member: string, access: Access): Promise<void> {
-  for (const folder of ['snap', 'wal']) {
-    for (const name of (await namesIn(join(member, folder))) ?? []) {
+async function assertAccessible(member: string, access: Access): Promise<void> {
+  for (const dir of ['snap', 'wal']) {
+    for (const name of (await namesIn(join(member, dir))) ?? []) {
       const isWritten = access === 'as-etcd' && (name === 'db' || name.endsWith('.wal'));
-      const file = await open(join(member, folder, name), isWritten ? 'r+' : 'r');
+      const file = await open(join(member, dir, name), isWritten ? 'r+' : 'r');
       await file.close();
     }
   }
@@ -96,7 +96,7 @@ async function inspectMemberWithoutWal(member: string): Promise<Found> {
   const files = (await namesIn(join(member, 'snap'))) ?? [];
   const snapshots = files.filter((name) => name.endsWith('.snap') || name.endsWith('.snap.db'));
   const inUse = db.kind === 'sound' && (db.rootBuckets ?? ['']).some((bucket) => bucket !== 'meta');
-  if (inUse && (await isBeginning(member))) return abandoned;
+  if (inUse && (await wasCreatingFirstWal(member))) return abandoned;
   if (inUse || snapshots.length > 0) {
     if (await looksUnmounted(join(member, 'wal'))) return unmountedWal(member);
     return unreadable(`${member} has a database or snapshots but no write-ahead log (wal/*.wal)`);
@@ -108,7 +108,7 @@ async function inspectMemberWithoutWal(member: string): Promise<Found> {
  * Returns true if etcd was creating its first WAL, in `wal.tmp`. At that point the database has all
  * of its buckets but, unlike a used one, no members.
  */
-async function isBeginning(member: string): Promise<boolean> {
+async function wasCreatingFirstWal(member: string): Promise<boolean> {
   if ((await namesIn(join(member, 'wal.tmp'))) === null) return false;
   const listed = await readDatabaseMembers(join(member, 'snap', 'db')).catch(() => null);
   return listed?.length === 0;

@@ -23,27 +23,27 @@ export async function readPublishedUrls(
 ): Promise<readonly string[] | null> {
   const wal = join(dataDir, 'member', 'wal');
   for (const name of (await walNamesIn(wal)).toReversed()) {
-    const told = publishedUrlsIn(await readWritten(join(wal, name)), id);
-    if (told !== undefined) return told;
+    const urls = publishedUrlsIn(await readWritten(join(wal, name)), id);
+    if (urls !== undefined) return urls;
   }
-  return inSnapshot(join(dataDir, 'member', 'snap'), id);
+  return urlsInSnapshot(join(dataDir, 'member', 'snap'), id);
 }
 
 /** Returns the last URLs published in a WAL file, or undefined if it has no such request. */
 function publishedUrlsIn(bytes: Buffer, id: MemberId): readonly string[] | null | undefined {
-  let told: readonly string[] | null | undefined;
-  for (const at of recordsIn(bytes)) {
-    if (at.type !== recordTypes.entry) continue;
-    const data = readFields(at.data).get(4);
+  let urls: readonly string[] | null | undefined;
+  for (const record of recordsIn(bytes)) {
+    if (record.type !== recordTypes.entry) continue;
+    const data = readFields(record.data).get(4);
     if (!Buffer.isBuffer(data)) continue;
     // Up to 3.5, it is a request to the v2 store: {Path = 3, Val = 4}.
     const request = readFields(data);
-    const [path, value, later] = [3, 4, attributesRequest].map((field) => request.get(field));
-    if (Buffer.isBuffer(later) && idIn(later) === id) told = null;
+    const [path, value, attributes] = [3, 4, attributesRequest].map((field) => request.get(field));
+    if (Buffer.isBuffer(attributes) && idIn(attributes) === id) urls = null;
     if (!Buffer.isBuffer(path) || !Buffer.isBuffer(value)) continue;
-    if (path.toString('latin1') === pathOf(id)) told = urlsIn(value.toString('utf8')) ?? told;
+    if (path.toString('latin1') === pathOf(id)) urls = urlsIn(value.toString('utf8')) ?? urls;
   }
-  return told;
+  return urls;
 }
 
 function idIn(request: Buffer): MemberId | null {
@@ -60,13 +60,13 @@ function urlsIn(text: string): readonly string[] | null {
 }
 
 /** The WAL of a long-running member no longer covers its start, so read the raft snapshot. */
-async function inSnapshot(folder: string, id: MemberId): Promise<readonly string[] | null> {
-  const newest = (await readdir(folder))
+async function urlsInSnapshot(directory: string, id: MemberId): Promise<readonly string[] | null> {
+  const newest = (await readdir(directory))
     .filter((name) => name.endsWith('.snap'))
     .sort()
     .at(-1);
   if (newest === undefined) return null;
-  const text = await readFile(join(folder, newest), 'utf8');
+  const text = await readFile(join(directory, newest), 'utf8');
   const node = new RegExp(`"Path":"${pathOf(id)}"[^{}]*?"Value":("(?:[^"\\\\]|\\\\.)*")`);
   const value = jsonOrNull(node.exec(text)?.[1] ?? '');
   return typeof value === 'string' ? urlsIn(value) : null;

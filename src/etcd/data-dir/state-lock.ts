@@ -45,22 +45,22 @@ export async function acquireStateLock(stateDir: string): Promise<StateLock> {
   const nonce = randomBytes(8).toString('hex');
   const folder = { path: resolve(stateDir), id: await idOf(stateDir) };
   const text = `${JSON.stringify({ ...self, nonce, folder } satisfies Holder)}\n`;
-  const draft = `${path}.${nonce}`;
+  const tempPath = `${path}.${nonce}`;
   try {
-    await writeDraft(draft, text, freeIn(stateDir)).catch(async (problem) => {
+    await writeTempLock(tempPath, text, releasedLockPath(stateDir)).catch(async (problem) => {
       if (!isDiskUnwritable(problem)) throw problem;
       // Reuse the disk space of the lock that a killed e2d left behind.
-      await clearIfStale(path, stateDir, `${draft}.old`);
-      await writeDraft(draft, text, freeIn(stateDir));
+      await clearIfStale(path, stateDir, `${tempPath}.old`);
+      await writeTempLock(tempPath, text, releasedLockPath(stateDir));
     });
     for (let attempt = 0; attempt < attempts; attempt += 1) {
-      if (await linkUnlessThere(draft, path)) {
-        return { path, release: () => release(path, text, freeIn(stateDir)) };
+      if (await linkIfAbsent(tempPath, path)) {
+        return { path, release: () => release(path, text, releasedLockPath(stateDir)) };
       }
-      await clearIfStale(path, stateDir, `${draft}.old`);
+      await clearIfStale(path, stateDir, `${tempPath}.old`);
     }
   } finally {
-    await rm(draft, { force: true });
+    await rm(tempPath, { force: true });
   }
   throw alreadyRunning(stateDir, 'several processes are starting at the same time');
 }
@@ -71,20 +71,20 @@ export async function isStateLockHeld(stateDir: string): Promise<boolean> {
   return holder !== null && (await isSameProcessAlive(holder));
 }
 
-async function release(path: string, text: string, free: string): Promise<void> {
-  if ((await readOrNull(path)) === text) await renameIfThere(path, free);
+async function release(path: string, text: string, releasedPath: string): Promise<void> {
+  if ((await readOrNull(path)) === text) await renameIfExists(path, releasedPath);
 }
 
-function freeIn(stateDir: string): string {
+function releasedLockPath(stateDir: string): string {
   return join(stateDir, 'e2d.lock.free');
 }
 
 /** Overwrites a released lock file if there is one, to reuse its disk block. */
-async function writeDraft(draft: string, text: string, free: string): Promise<void> {
-  if (!(await renameIfThere(free, draft))) {
-    return writeFile(draft, text, { mode: 0o600 });
+async function writeTempLock(tempPath: string, text: string, releasedPath: string): Promise<void> {
+  if (!(await renameIfExists(releasedPath, tempPath))) {
+    return writeFile(tempPath, text, { mode: 0o600 });
   }
-  const file = await open(draft, 'r+');
+  const file = await open(tempPath, 'r+');
   try {
     await file.write(text, 0);
     await file.truncate(Buffer.byteLength(text));
@@ -94,29 +94,29 @@ async function writeDraft(draft: string, text: string, free: string): Promise<vo
 }
 
 /** Throws if the holder is alive. Otherwise removes the lock, if it is still the stale one. */
-async function clearIfStale(path: string, stateDir: string, grave: string): Promise<void> {
-  const seen = await readOrNull(path);
-  if (seen === null) return;
-  const holder = parseHolder(seen);
+async function clearIfStale(path: string, stateDir: string, stalePath: string): Promise<void> {
+  const content = await readOrNull(path);
+  if (content === null) return;
+  const holder = parseHolder(content);
   if (holder !== null && (await isSameProcessAlive(holder))) {
     const { folder } = holder;
     const isCopy = folder !== undefined && folder.id !== (await idOf(stateDir));
     throw isCopy
-      ? copied(stateDir, { pid: holder.pid, path: folder.path })
+      ? copiedStateDirError(stateDir, { pid: holder.pid, path: folder.path })
       : alreadyRunning(stateDir, `process ${holder.pid}`);
   }
-  if (!(await renameIfThere(path, grave))) return;
-  if ((await readOrNull(grave)) === seen) {
-    await renameIfThere(grave, freeIn(stateDir));
+  if (!(await renameIfExists(path, stalePath))) return;
+  if ((await readOrNull(stalePath)) === content) {
+    await renameIfExists(stalePath, releasedLockPath(stateDir));
     return;
   }
   // Another e2d took over the stale lock between our read and our rename, so restore its lock.
-  await linkUnlessThere(grave, path);
-  await rm(grave, { force: true });
+  await linkIfAbsent(stalePath, path);
+  await rm(stalePath, { force: true });
 }
 
 /** Returns false if there was no file to rename. */
-async function renameIfThere(from: string, to: string): Promise<boolean> {
+async function renameIfExists(from: string, to: string): Promise<boolean> {
   return (await rename(from, to).catch(nullIfMissing)) !== null;
 }
 
@@ -129,7 +129,7 @@ function parseHolder(text: string): Holder | null {
   return holderSchema.safeParse(jsonOrNull(text)).data ?? null;
 }
 
-async function linkUnlessThere(from: string, to: string): Promise<boolean> {
+async function linkIfAbsent(from: string, to: string): Promise<boolean> {
   try {
     await link(from, to);
     return true;
@@ -154,7 +154,10 @@ function alreadyRunning(stateDir: string, holder: string): E2dError {
  * The error for a copied state dir. It must not advise stopping the holder, which is a healthy
  * node.
  */
-function copied(stateDir: string, holder: { readonly pid: number; readonly path: string }) {
+function copiedStateDirError(
+  stateDir: string,
+  holder: { readonly pid: number; readonly path: string },
+) {
   return new E2dError(
     `The state directory ${stateDir} is a copy: its lock file belongs to process ` +
       `${holder.pid}, the e2d that uses ${holder.path}.`,

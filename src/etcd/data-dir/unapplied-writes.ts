@@ -26,12 +26,12 @@ export interface LoggedEntry {
 /** The fields of an entry {Type = 1, Term = 2, Index = 3, Data = 4}. */
 const entryFields = { type: 1, term: 2, index: 3, data: 4 } as const;
 /** The fields of a request that write keys: put, delete, transaction. */
-const writes = [4, 5, 6];
+const writeFields = [4, 5, 6];
 /**
  * Returns true for request fields in which members write about themselves: to the v2 store, or
  * their addresses and versions.
  */
-const ofMembers = (field: number) => field === 2 || (field >= 1_300 && field < 1_400);
+const isInternalField = (field: number) => field === 2 || (field >= 1_300 && field < 1_400);
 
 /**
  * Reads the client requests after entry `index`, to the end of the log. Uncommitted ones are
@@ -47,9 +47,9 @@ export async function readRequestsAfter(
   let entries: LoggedEntry[] = [];
   for (const name of names.slice(Math.max(0, from))) {
     const bytes = await readWritten(join(directory, name));
-    for (const at of recordsIn(bytes)) {
-      if (at.type !== recordTypes.entry) continue;
-      const entry = entryIn(at.data);
+    for (const walRecord of recordsIn(bytes)) {
+      if (walRecord.type !== recordTypes.entry) continue;
+      const entry = entryIn(walRecord.data);
       if (entry.index <= index) {
         entries = [];
         continue;
@@ -61,7 +61,7 @@ export async function readRequestsAfter(
       entries.push(entry);
     }
   }
-  if (entries.some((entry, place) => entry.index !== index + 1 + place)) {
+  if (entries.some((entry, position) => entry.index !== index + 1 + position)) {
     throw new Error(`its WAL has a gap after entry ${index}, the last entry in its database`);
   }
   return entries.flatMap(({ request }) => (request === null ? [] : [request]));
@@ -75,8 +75,8 @@ export function entryIn(record: Buffer): LoggedEntry {
   const isNormal = Number(fields.get(entryFields.type) ?? 0) === 0;
   if (!isNormal || !Buffer.isBuffer(bytes) || bytes.length === 0)
     return { term, index, request: null };
-  const asked = [...readFields(bytes).keys()];
-  if (asked.some(ofMembers)) return { term, index, request: null };
-  const isWrite = asked.some((field) => writes.includes(field));
+  const requestFields = [...readFields(bytes).keys()];
+  if (requestFields.some(isInternalField)) return { term, index, request: null };
+  const isWrite = requestFields.some((field) => writeFields.includes(field));
   return { term, index, request: { index, bytes, isWrite } };
 }

@@ -14,7 +14,7 @@ export async function inaccessibleData(dataDir: string, error: unknown): Promise
   const { code = '', path = dataDir } = error as NodeJS.ErrnoException;
   const problem = `${dataDir} cannot be read: ${textOf(error)}`;
   if (invalidPathCodes.has(code)) return { kind: 'unreadable', problem };
-  if (code === 'EACCES' || code === 'EPERM') return forbidden(dataDir, path);
+  if (code === 'EACCES' || code === 'EPERM') return permissionDenied(dataDir, path);
   if (code === 'EIO') return { kind: 'unknown', problem, remedy: brokenDiskRemedy };
   return { kind: 'unknown', problem };
 }
@@ -22,7 +22,7 @@ export async function inaccessibleData(dataDir: string, error: unknown): Promise
 const brokenDiskRemedy =
   'check the kernel log; if the disk has failed permanently, mount an empty disk in its place';
 
-async function forbidden(dataDir: string, path: string): Promise<OwnData> {
+async function permissionDenied(dataDir: string, path: string): Promise<OwnData> {
   const user = process.geteuid?.() ?? 0;
   const group = process.getegid?.() ?? 0;
   const { shown, uid } = await nearestVisible(path);

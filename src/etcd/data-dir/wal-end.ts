@@ -12,7 +12,7 @@ const headBytes = 128;
 /** Reads the last entry of a WAL, or the snapshot that replaced all entries. */
 export async function readLogEnd(directory: string): Promise<LogEnd> {
   const names = await walNamesIn(directory);
-  let ends: Ends = { entry: nowhere, snapshot: nowhere };
+  let ends: Ends = { entry: emptyLogEnd, snapshot: emptyLogEnd };
   // A power cut may leave the last file empty, and a new file starts with an earlier snapshot.
   for (const name of names.slice(-2)) {
     const file = await open(join(directory, name), 'r');
@@ -34,7 +34,7 @@ export async function hasHadLeader(directory: string): Promise<boolean> {
   return end !== null && end.term > restoredTerm;
 }
 
-const nowhere: LogEnd = { term: 0, index: 0 };
+const emptyLogEnd: LogEnd = { term: 0, index: 0 };
 
 type Ends = Readonly<Record<'entry' | 'snapshot', LogEnd>>;
 

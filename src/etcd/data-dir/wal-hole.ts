@@ -15,10 +15,10 @@ export async function findHoleIndex(directory: string): Promise<number | null> {
   if (name === undefined) return null;
   const bytes = await readWritten(join(directory, name));
   let crc = 0;
-  for (const at of recordsIn(bytes)) {
-    const isSuspect = at.type === recordTypes.entry && at.data.includes(zeroSector);
-    if (isSuspect && crc32c(at.data, crc) !== at.crc) return entryIn(at.data).index;
-    crc = at.crc;
+  for (const record of recordsIn(bytes)) {
+    const isSuspect = record.type === recordTypes.entry && record.data.includes(zeroSector);
+    if (isSuspect && crc32c(record.data, crc) !== record.crc) return entryIn(record.data).index;
+    crc = record.crc;
   }
   return null;
 }

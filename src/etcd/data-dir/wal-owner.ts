@@ -25,8 +25,8 @@ async function readHead(directory: string): Promise<Buffer> {
 }
 
 export function ownerIn(head: Buffer): DataOwner {
-  for (const at of recordsIn(head)) {
-    if (at.type === recordTypes.metadata) return idsOf(at.data);
+  for (const record of recordsIn(head)) {
+    if (record.type === recordTypes.metadata) return idsOf(record.data);
   }
   throw new Error('its WAL has no metadata record');
 }

@@ -36,19 +36,19 @@ export async function readWritten(path: string): Promise<Buffer> {
   const file = await open(path, 'r');
   try {
     const bytes = Buffer.allocUnsafe((await file.stat()).size);
-    let [known, next] = [0, 0];
-    while (known < bytes.length) {
-      const length = Math.min(chunkBytes, bytes.length - known);
-      const { bytesRead } = await file.read(bytes, known, length, known);
+    let [loadedBytes, next] = [0, 0];
+    while (loadedBytes < bytes.length) {
+      const length = Math.min(chunkBytes, bytes.length - loadedBytes);
+      const { bytesRead } = await file.read(bytes, loadedBytes, length, loadedBytes);
       if (bytesRead === 0) break;
-      known += bytesRead;
-      while (next + frameHeaderBytes <= known) {
+      loadedBytes += bytesRead;
+      while (next + frameHeaderBytes <= loadedBytes) {
         const frame = frameAt(bytes, next);
-        if (frame === null) return bytes.subarray(0, known);
+        if (frame === null) return bytes.subarray(0, loadedBytes);
         next = frame.nextOffset;
       }
     }
-    return bytes.subarray(0, known);
+    return bytes.subarray(0, loadedBytes);
   } finally {
     await file.close();
   }
@@ -84,7 +84,12 @@ export function recordAt(bytes: Buffer, offset: number): WalRecord | null {
 
 /** Yields the records of a file from its start, up to the first one that is incomplete. */
 export function* recordsIn(bytes: Buffer): Generator<WalRecord> {
-  for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) yield at;
+  for (
+    let record = recordAt(bytes, 0);
+    record?.isWhole;
+    record = recordAt(bytes, record.nextOffset)
+  )
+    yield record;
 }
 
 /**

@@ -22,40 +22,40 @@ export interface DefaultFlag {
   readonly withClientCertificates?: true;
 }
 
-function everywhere(flag: string): readonly FlagSpelling[] {
+function inAllVersions(flag: string): readonly FlagSpelling[] {
   return [{ since: '3.4.0', flag }];
 }
 
 export const defaultFlags: readonly DefaultFlag[] = [
   {
     value: 'periodic',
-    spellings: everywhere('auto-compaction-mode'),
+    spellings: inAllVersions('auto-compaction-mode'),
     why: 'Compacts history by age, which is easier to reason about than a number of revisions.',
   },
   {
     value: '1h',
-    spellings: everywhere('auto-compaction-retention'),
+    spellings: inAllVersions('auto-compaction-retention'),
     why:
       'By default etcd keeps every revision until the quota blocks all writes. One hour lets ' +
       'watchers and backups catch up after a typical interruption.',
   },
   {
     value: String(8 * 1024 ** 3),
-    spellings: everywhere('quota-backend-bytes'),
+    spellings: inAllVersions('quota-backend-bytes'),
     why:
       '8 GiB is the largest size that etcd recommends. Its default of 2 GiB makes busy ' +
       'clusters read-only too early.',
   },
   {
     value: 'true',
-    spellings: everywhere('pre-vote'),
+    spellings: inAllVersions('pre-vote'),
     why:
       'Keeps a member that returns from a network partition from disrupting a healthy leader. ' +
       'Off by default in 3.4.',
   },
   {
     value: 'true',
-    spellings: everywhere('strict-reconfig-check'),
+    spellings: inAllVersions('strict-reconfig-check'),
     why:
       "Makes etcd reject a membership change that would lose quorum, in addition to e2d's own " +
       'checks.',
@@ -105,12 +105,12 @@ export const defaultFlags: readonly DefaultFlag[] = [
   },
   {
     value: 'extensive',
-    spellings: everywhere('metrics'),
+    spellings: inAllVersions('metrics'),
     why: 'Adds a latency histogram for each RPC, which helps to diagnose incidents.',
   },
   {
     value: 'false',
-    spellings: everywhere('enable-grpc-gateway'),
+    spellings: inAllVersions('enable-grpc-gateway'),
     why:
       'The JSON gateway connects to etcd with its own certificate. With authentication ' +
       "enabled, gateway clients would get the permissions of that certificate's user. e2d does " +
@@ -119,12 +119,12 @@ export const defaultFlags: readonly DefaultFlag[] = [
   },
   {
     value: 'zap',
-    spellings: everywhere('logger'),
+    spellings: inAllVersions('logger'),
     why: 'Writes structured logs in every version. By default 3.4 uses an older format.',
   },
   {
     value: 'stderr',
-    spellings: everywhere('log-outputs'),
+    spellings: inAllVersions('log-outputs'),
     why:
       'Sends the log to the file that e2d opened, even under systemd, so that e2d can find out ' +
       'why etcd exited.',

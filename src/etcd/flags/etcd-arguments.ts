@@ -50,7 +50,7 @@ export function etcdArguments(input: EtcdArgumentsInput): readonly string[] {
     });
   }
   const flags: Flags = new Map(nodeFlags(input));
-  const rows = defaultFlags.filter((row) => isFor(row, input));
+  const rows = defaultFlags.filter((row) => appliesTo(row, input));
   const gates = addDefaults(flags, input.etcdVersion, rows);
   for (const flag of flagsOfEnvironment(input.passEnv ?? [])) flags.delete(flag);
   applyExtra(flags, gates, parseExtraArguments(input.extraArgs ?? []).flags);
@@ -60,12 +60,12 @@ export function etcdArguments(input: EtcdArgumentsInput): readonly string[] {
   return [...flags].map(([flag, value]) => (value === null ? `--${flag}` : `--${flag}=${value}`));
 }
 
-function isFor(row: DefaultFlag, input: EtcdArgumentsInput): boolean {
+function appliesTo(row: DefaultFlag, input: EtcdArgumentsInput): boolean {
   const { launch, tls, listenClientUrls } = input;
   if (row.notOfRestored && launch?.isRestored) return false;
-  const showThem = tls?.client?.trustedCaFile !== undefined;
+  const requiresClientCert = tls?.client?.trustedCaFile !== undefined;
   // During a migration to TLS, plaintext clients keep everything that they had before.
-  return !row.withClientCertificates || (showThem && listenClientUrls.every(isTls));
+  return !row.withClientCertificates || (requiresClientCert && listenClientUrls.every(isTls));
 }
 
 function isTls(url: string): boolean {

@@ -1,5 +1,5 @@
 /** Flags that e2d must set itself for safety, with what to use instead. */
-const ownedFlags: Readonly<Record<string, string>> = {
+const managedFlags: Readonly<Record<string, string>> = {
   name: 'use --name',
   'data-dir': 'use --data-dir',
   'wal-dir': 'e2d requires the write-ahead log to be in the data directory',
@@ -58,7 +58,7 @@ export function parseExtraArguments(args: readonly string[]): {
     const takesNext = parts?.[2] === undefined && next !== undefined && !next.startsWith('-');
     if (takesNext) index += 1;
     flags.push({ flag, value: parts?.[2] ?? (takesNext ? next : null) });
-    const owned = ownershipProblem(flag);
+    const owned = managedFlagProblem(flag);
     if (owned !== null) problems.push(owned);
   }
   return { flags, problems };
@@ -76,13 +76,13 @@ export function extraArgumentProblems(
   args: readonly string[],
   passEnv: readonly string[] = [],
 ): readonly string[] {
-  const ofEnvironment = flagsOfEnvironment(passEnv)
-    .map(ownershipProblem)
+  const envProblems = flagsOfEnvironment(passEnv)
+    .map(managedFlagProblem)
     .filter((problem) => problem !== null);
-  return [...parseExtraArguments(args).problems, ...ofEnvironment];
+  return [...parseExtraArguments(args).problems, ...envProblems];
 }
 
-function ownershipProblem(flag: string): string | null {
-  const instead = Object.hasOwn(ownedFlags, flag) ? ownedFlags[flag] : undefined;
-  return instead === undefined ? null : `etcd's --${flag} is managed by e2d: ${instead}`;
+function managedFlagProblem(flag: string): string | null {
+  const hint = Object.hasOwn(managedFlags, flag) ? managedFlags[flag] : undefined;
+  return hint === undefined ? null : `etcd's --${flag} is managed by e2d: ${hint}`;
 }

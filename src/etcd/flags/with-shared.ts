@@ -17,10 +17,10 @@ const quotaFlag = 'quota-backend-bytes';
 export function withClusterSettings(own: Extra, shared: EtcdSettings['flags'] = {}): Extra {
   const ownQuota = quotaIn(own.extraArgs);
   const isHigher = ownQuota > Number(shared[quotaFlag] ?? Number.POSITIVE_INFINITY);
-  const counting = Object.entries(shared).filter(([flag]) => flag !== quotaFlag || !isHigher);
-  const given = counting.map(([flag, value]) => `--${flag}=${value}`);
+  const effective = Object.entries(shared).filter(([flag]) => flag !== quotaFlag || !isHigher);
+  const given = effective.map(([flag, value]) => `--${flag}=${value}`);
   const isShared = (name: string) =>
-    flagsOfEnvironment([name]).some((flag) => counting.some(([one]) => one === flag));
+    flagsOfEnvironment([name]).some((flag) => effective.some(([one]) => one === flag));
   return {
     extraArgs: [...own.extraArgs, ...given],
     passEnv: own.passEnv.filter((name) => !isShared(name)),
@@ -41,22 +41,23 @@ export function overriddenOptionWarnings(
   { flags, version }: Pick<EtcdSettings, 'flags' | 'version'> = { flags: {} },
 ): readonly string[] {
   const given = parseExtraArguments(own.extraArgs).flags;
-  const counting = parseExtraArguments(withClusterSettings(own, flags).extraArgs).flags;
-  const sentences = Object.entries(flags).flatMap(([flag, shared]) => {
-    const before = given.findLast((one) => one.flag === flag);
-    const isHeeded = counting.findLast((one) => one.flag === flag)?.value === before?.value;
-    if (before === undefined || isHeeded) return [];
+  const effective = parseExtraArguments(withClusterSettings(own, flags).extraArgs).flags;
+  const warnings = Object.entries(flags).flatMap(([flag, shared]) => {
+    const localFlag = given.findLast((one) => one.flag === flag);
+    const isApplied = effective.findLast((one) => one.flag === flag)?.value === localFlag?.value;
+    if (localFlag === undefined || isApplied) return [];
     return [
       `--${flag} in --etcd-extra-args is ignored and can be removed: the cluster spec sets ` +
         `${flag}=${shared}.`,
     ];
   });
-  const isOther = own.version !== null && version && !`${version}.`.startsWith(`${own.version}.`);
-  return isOther
+  const isOtherVersion =
+    own.version !== null && version && !`${version}.`.startsWith(`${own.version}.`);
+  return isOtherVersion
     ? [
-        ...sentences,
+        ...warnings,
         `--etcd-version ${own.version} is ignored and can be removed: the cluster spec sets ` +
           `etcd ${version}.`,
       ]
-    : sentences;
+    : warnings;
 }

@@ -15,7 +15,7 @@ const schema = z.object({
  * Reads the spec on which the control files and the cluster last agreed. Null if this lineage has
  * never read the files, or if a client has overwritten the key.
  */
-export async function readAgreed(
+export async function readAgreedSpec(
   endpoint: EtcdEndpoint,
   lineage: string,
   options: CallOptions,
@@ -25,7 +25,7 @@ export async function readAgreed(
   return parsed.success && parsed.data.lineage === lineage ? { spec: parsed.data.spec } : null;
 }
 
-export async function writeAgreed(
+export async function writeAgreedSpec(
   endpoint: EtcdEndpoint,
   agreed: AgreedSpec & { readonly lineage: string },
   options: CallOptions,

@@ -15,20 +15,20 @@ import { deadline } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint, LeaseId, Operation } from '../client/endpoint.ts';
 import { EtcdFault, isRefusal } from '../client/etcd-fault.ts';
-import { additionsOf, changeKey, clusterRecordKey, removalKey } from './keys.ts';
+import { additionsPrefixOf, changeKey, clusterRecordKey, removalKey } from './keys.ts';
 import {
   type ClusterDeps,
   type LockedWork,
   type MembershipDeps,
   underLock,
 } from './locked-work.ts';
-import { askMembers } from './member-statuses.ts';
+import { queryMembers } from './member-statuses.ts';
 import { writeUnderLock } from './membership-lock.ts';
 
 /** A member that does not report its status within this time counts as unresponsive. */
-const answerTimeoutMs = 4_000;
+const statusTimeoutMs = 4_000;
 
-const betweenLooksMs = 1_000;
+const sampleIntervalMs = 1_000;
 
 const hourSeconds = 3_600;
 
@@ -46,8 +46,8 @@ export async function changeMembership(
   deps: MembershipDeps,
 ): Promise<ChangeOutcome> {
   const outcome = await underLock(describe(change), deps, (work) => applyChange(change, work));
-  const isHeldBack = outcome.kind === 'refused' || outcome.kind === 'failed';
-  if (!isHeldBack || change.kind !== 'remove') return outcome;
+  const isBlocked = outcome.kind === 'refused' || outcome.kind === 'failed';
+  if (!isBlocked || change.kind !== 'remove') return outcome;
   return { ...outcome, memberId: change.memberId };
 }
 
@@ -77,17 +77,17 @@ async function applyChange(change: MembershipChange, work: LockedWork): Promise<
   const { leader, ...observed } = await observe(work, { asksRaft: assumesMemberIsDead(change) });
   const evidence = {
     ...observed.evidence,
-    ...(await askCloud(change, observed.evidence, work)),
+    ...(await checkTermination(change, observed.evidence, work)),
     ...(await lostBefore(change, work)),
   };
   const refusal = refuseChange(change, evidence, work.deps.policy);
   const paused = evidence.pause && ({ isPaused: true } as const);
   if (refusal !== null) return { kind: 'refused', refusal, ...paused };
-  const countedBy = await recordChange(change, evidence, work);
-  const asked = request(change, { members: evidence.members, leader }, work);
-  const memberId = await asked.catch(async (problem) => {
-    if (countedBy !== null && isRefusal(problem)) await dropCount(countedBy, work);
-    throw explained(problem, change, evidence);
+  const counterLease = await recordChange(change, evidence, work);
+  const pendingRequest = request(change, { members: evidence.members, leader }, work);
+  const memberId = await pendingRequest.catch(async (error) => {
+    if (counterLease !== null && isRefusal(error)) await revokeCounter(counterLease, work);
+    throw withKnownCause(error, change, evidence);
   });
   const after = await work.deps.endpoint.memberList(work.bounds);
   verify(change, memberId, { before: evidence, after });
@@ -95,11 +95,15 @@ async function applyChange(change: MembershipChange, work: LockedWork): Promise<
 }
 
 /** S23: adds the known cause to etcd's refusal of a new member. */
-function explained(problem: unknown, change: MembershipChange, evidence: ClusterEvidence): unknown {
-  const isUnhealthy = problem instanceof EtcdFault && problem.code === 'unhealthy-cluster';
+function withKnownCause(
+  error: unknown,
+  change: MembershipChange,
+  evidence: ClusterEvidence,
+): unknown {
+  const isUnhealthy = error instanceof EtcdFault && error.code === 'unhealthy-cluster';
   const why = isUnhealthy && change.kind === 'addLearner' ? whyNoAddition(evidence) : null;
-  if (!isUnhealthy || why === null) return problem;
-  return new EtcdFault(problem.code, `${problem.message}: ${why}`, problem);
+  if (!isUnhealthy || why === null) return error;
+  return new EtcdFault(error.code, `${error.message}: ${why}`, error);
 }
 
 /**
@@ -112,7 +116,7 @@ export function assumesMemberIsDead(change: MembershipChange): boolean {
 }
 
 /** S11: if the leader gives no evidence on the member to remove, asks the cloud instead. */
-async function askCloud(
+async function checkTermination(
   change: MembershipChange,
   { members, raft }: ClusterEvidence,
   { deps, bounds }: LockedWork,
@@ -136,8 +140,8 @@ async function lostBefore(
   );
   const last = before.at(-1);
   if (last === undefined) return {};
-  const leftSeconds = await deps.endpoint.timeToLive(last.leaseId, bounds);
-  const sinceMs = (hourSeconds - (leftSeconds ?? 0)) * 1_000;
+  const remainingSeconds = await deps.endpoint.timeToLive(last.leaseId, bounds);
+  const sinceMs = (hourSeconds - (remainingSeconds ?? 0)) * 1_000;
   return { lostBefore: { memberIds: before.map(({ memberId }) => memberId), sinceMs } };
 }
 
@@ -155,8 +159,8 @@ export async function observe(
   { asksRaft }: { readonly asksRaft: boolean },
 ): Promise<Observed> {
   const list = await deps.endpoint.memberList(bounds);
-  const asked = { signal: bounds.signal, timeoutMs: answerTimeoutMs };
-  const { statuses, found } = await askMembers(list, deps.endpoints, asked);
+  const pendingRequest = { signal: bounds.signal, timeoutMs: statusTimeoutMs };
+  const { statuses, found } = await queryMembers(list, deps.endpoints, pendingRequest);
   const leader = found.get(leaderStatus(statuses)?.memberId ?? '');
   const raft = asksRaft && leader ? await sampleRaftProgress(leader, { deps, lock, bounds }) : null;
   const peers = deps.peers();
@@ -188,7 +192,7 @@ async function sampleRaftProgress(
   try {
     if (lock.leaseId === null) await appendNoOpEntry(deps.endpoint, bounds);
     const first = await leader.raftProgress(bounds);
-    await pause(betweenLooksMs, deps.clock, bounds.signal);
+    await pause(sampleIntervalMs, deps.clock, bounds.signal);
     return { first, second: await leader.raftProgress(bounds) };
   } catch {
     return null;
@@ -200,8 +204,8 @@ async function appendNoOpEntry(
   endpoint: EtcdEndpoint,
   bounds: LockedWork['bounds'],
 ): Promise<void> {
-  await endpoint.revokeLease('1', bounds).catch((problem) => {
-    if (!(problem instanceof EtcdFault) || problem.code !== 'not-found') throw problem;
+  await endpoint.revokeLease('1', bounds).catch((error) => {
+    if (!(error instanceof EtcdFault) || error.code !== 'not-found') throw error;
   });
 }
 
@@ -220,21 +224,21 @@ async function recordChange(
   const record = { id: lock.leaseId, change, by: deps.nodeName, voters, learners };
   const writes: Operation[] = [{ kind: 'put', key: changeKey, value: JSON.stringify(record) }];
   let leaseId: LeaseId | null = null;
-  const forAnHour = async (key: string, value: unknown) => {
+  const putWithHourLease = async (key: string, value: unknown) => {
     if (lock.leaseId === null) return;
     leaseId = await deps.endpoint.grantLease(hourSeconds, bounds);
     writes.push({ kind: 'put', key, value: JSON.stringify(value), leaseId });
   };
   const isOrdered = change.kind === 'remove' && change.ground.kind === 'ordered';
   if (change.kind === 'remove' && !isOrdered && voters.includes(change.memberId)) {
-    await forAnHour(removalKey(change.memberId), change.ground);
+    await putWithHourLease(removalKey(change.memberId), change.ground);
   }
   if (change.kind === 'addLearner') {
-    await forAnHour(`${additionsOf(change.peerUrl)}${lock.leaseId}`, deps.nodeName);
+    await putWithHourLease(`${additionsPrefixOf(change.peerUrl)}${lock.leaseId}`, deps.nodeName);
   }
   if (change.kind === 'promote') {
     const urls = members.find(({ id }) => id === change.memberId)?.peerUrls ?? [];
-    writes.push(...urls.map((url) => allUnder(additionsOf(url))));
+    writes.push(...urls.map((url) => deletePrefix(additionsPrefixOf(url))));
   }
   // S25: the operator may have withdrawn the request in the meantime.
   const modRevision = lock.size?.modRevision ?? '0';
@@ -244,12 +248,12 @@ async function recordChange(
 }
 
 /** S14: a change that etcd refused does not count toward the limit, unless this call fails. */
-async function dropCount(leaseId: LeaseId, { deps, bounds }: LockedWork): Promise<void> {
+async function revokeCounter(leaseId: LeaseId, { deps, bounds }: LockedWork): Promise<void> {
   await deps.endpoint.revokeLease(leaseId, bounds).catch(() => undefined);
 }
 
 /** Deletes all keys of a prefix that ends in a slash. */
-function allUnder(prefix: string): Operation {
+function deletePrefix(prefix: string): Operation {
   return { kind: 'delete', key: prefix, end: `${prefix.slice(0, -1)}0` };
 }
 
@@ -323,8 +327,8 @@ function verify(
     remove: member === undefined,
   }[change.kind];
   if (visible) return;
-  const sentence = `etcd accepted "${describe(change)}", but its member list does not show it.`;
-  throw new EtcdFault('unexpected-answer', sentence);
+  const message = `etcd accepted "${describe(change)}", but its member list does not show it.`;
+  throw new EtcdFault('unexpected-answer', message);
 }
 
 function describe(change: MembershipChange): string {

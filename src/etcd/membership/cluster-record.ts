@@ -107,7 +107,7 @@ export async function writeClusterRecord(
  * Rewrites the record if it is missing, invalid or `isWrong`, and returns it. Null if the existing
  * record is fine, or if a concurrent write won.
  */
-export async function renewClusterRecord(
+export async function repairClusterRecord(
   endpoint: EtcdEndpoint,
   record: ClusterRecord,
   isWrong: (standing: ClusterRecord) => boolean,
@@ -127,7 +127,7 @@ export async function renewClusterRecord(
 }
 
 /** Serializes an update of the record, keeping fields that a newer e2d wrote. */
-export function nextRecord(record: ClusterRecord, before = ''): string {
+export function serializeRecord(record: ClusterRecord, before = ''): string {
   return JSON.stringify({ ...unknownStoredFields(before, clusterRecordSchema), ...record });
 }
 

@@ -1,6 +1,6 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import { learnersOf } from '../../../machines/quorum.ts';
-import { attemptLock, boundsOf, type LockedWork, type MembershipDeps } from './locked-work.ts';
+import { attemptLock, type LockedWork, type MembershipDeps, stepOptionsOf } from './locked-work.ts';
 import { writeSettingsReached, writeSizeReached } from './member-orders.ts';
 import { releaseLock } from './membership-lock.ts';
 
@@ -16,10 +16,10 @@ export async function concludeSize(
   signal: AbortSignal,
 ): Promise<void> {
   const { endpoint } = deps;
-  await unlessBusy(deps, signal, async (bounds) => {
-    const { members } = await endpoint.memberList(bounds);
+  await withLockIfFree(deps, signal, async (callOptions) => {
+    const { members } = await endpoint.memberList(callOptions);
     if (members.length !== size || learnersOf(members).length > 0) return;
-    await writeSizeReached(endpoint, { size, at }, bounds);
+    await writeSizeReached(endpoint, { size, at }, callOptions);
   });
 }
 
@@ -32,20 +32,22 @@ export async function concludeSettings(
   reached: { readonly settings: EtcdSettings; readonly at: Date },
   signal: AbortSignal,
 ): Promise<void> {
-  await unlessBusy(deps, signal, (bounds) => writeSettingsReached(deps.endpoint, reached, bounds));
+  await withLockIfFree(deps, signal, (callOptions) =>
+    writeSettingsReached(deps.endpoint, reached, callOptions),
+  );
 }
 
 /** Runs `work` under the membership lock. Does nothing if another node holds the lock. */
-async function unlessBusy(
+async function withLockIfFree(
   deps: Deps,
   signal: AbortSignal,
-  work: (bounds: LockedWork['bounds']) => Promise<unknown>,
+  work: (callOptions: LockedWork['bounds']) => Promise<unknown>,
 ): Promise<void> {
-  const bounds = boundsOf({ signal });
-  const attempt = await attemptLock('complete a request', deps, bounds);
+  const callOptions = stepOptionsOf({ signal });
+  const attempt = await attemptLock('complete a request', deps, callOptions);
   if (attempt.kind === 'busy') return;
   try {
-    await work(bounds);
+    await work(callOptions);
   } finally {
     await releaseLock(deps.endpoint, attempt.lock);
   }

@@ -3,7 +3,7 @@ import type { MemberId } from '../../../machines/facts.ts';
 /** e2d's own keys in etcd. They are volatile: a restore clears them. */
 export const clusterRecordKey = '/_e2d/cluster';
 /** The latest operator requests about the cluster's members. */
-export const ordersKey = '/_e2d/orders';
+export const requestsKey = '/_e2d/orders';
 /** The spec on which the backup store's control files and the cluster last agreed. */
 export const controlKey = '/_e2d/control';
 export const lockKey = '/_e2d/membership/lock';
@@ -15,7 +15,7 @@ export const defragmentationPrefix = '/_e2d/defragmentation/';
 /** The snapshot that the cluster was restored from. The original e2d stored its time here. */
 export const snapshotMarkerKey = '/_e2d/snapshot';
 /** The plan for a restore of the running cluster that an operator requested. */
-export const restoreOrderKey = '/_e2d/restore';
+export const restoreRequestKey = '/_e2d/restore';
 /** The prefix of all e2d keys, including those of the original e2d. */
 export const volatilePrefix = '/_e2d';
 export const removalsPrefix = '/_e2d/membership/removals/';
@@ -42,12 +42,12 @@ export function removalKey(memberId: MemberId): string {
 }
 
 /** Returns the prefix for attempts to add a learner at an address. Each attempt has its own key. */
-export function additionsOf(peerUrl: string): string {
+export function additionsPrefixOf(peerUrl: string): string {
   return `${additionsPrefix}${encodeURIComponent(peerUrl)}/`;
 }
 
 /**
- * Returns the peer URL of a key under `additionsOf`. Null for a malformed key, which any client
+ * Returns the peer URL of a key under `additionsPrefixOf`. Null for a malformed key, which any client
  * could have written.
  */
 export function addedUrlOf(key: string): string | null {

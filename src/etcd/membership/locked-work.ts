@@ -3,13 +3,13 @@ import type { NodeDisk } from '../../../machines/defrag/disk-space.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import type { MembershipPolicy } from '../../../machines/membership/evidence.ts';
-import type { Place } from '../../../machines/membership/zones.ts';
+import type { NodeZone } from '../../../machines/membership/zones.ts';
 import type { Timers } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
 import { startPolling } from '../../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
-import { EtcdFault, faultOf } from '../client/etcd-fault.ts';
+import { EtcdFault, plainErrorOf } from '../client/etcd-fault.ts';
 import {
   acquireLock,
   type LockAttempt,
@@ -29,7 +29,7 @@ export interface ClusterDeps {
   /** Reads the free disk space of all nodes, this one included. Only defragmentation uses it. */
   readonly disks?: () => Promise<readonly NodeDisk[]>;
   /** This node's location. Absent if its zone is unknown or does not matter. */
-  readonly place?: Place;
+  readonly place?: NodeZone;
   readonly requiredSize: number;
   /** Asks the cloud whether the named member's machine was terminated. */
   readonly isTerminated?: (name: string, signal: AbortSignal) => Promise<boolean>;
@@ -63,19 +63,19 @@ export const stepTimeoutMs = 8_000;
 export const leaderTimeoutMs = 2_000;
 
 /** Returns the signal and timeout for one step. */
-export function boundsOf({ signal }: Pick<ClusterDeps, 'signal'>): LockedWork['bounds'] {
+export function stepOptionsOf({ signal }: Pick<ClusterDeps, 'signal'>): LockedWork['bounds'] {
   return { signal: signal ?? new AbortController().signal, timeoutMs: stepTimeoutMs };
 }
 
 const renewEveryMs = 1_500;
 /** A leader whose disk is busy with a membership change takes several seconds to answer. */
-const renewAgainAfterMs = 100;
+const renewRetryMs = 100;
 /** A holder that has not finished by then lets the lock go to other nodes. */
-const longestWorkMs = 60_000;
+const maxWorkMs = 60_000;
 
 type Failed = ChangeOutcome & { readonly kind: 'failed' };
 
-const outOfTime = new EtcdFault(
+const lockTimeoutError = new EtcdFault(
   'deadline',
   'The change did not finish within the time limit of the membership lock.',
 );
@@ -91,9 +91,9 @@ export async function underLock(
   const signal = anySignal([limit.signal, ...signals]);
   setMaxListeners(0, limit.signal, signal);
   const bounds = { signal, timeoutMs: stepTimeoutMs };
-  const failed = (problem: unknown): Failed => ({
+  const failed = (error: unknown): Failed => ({
     kind: 'failed',
-    fault: limit.signal.aborted ? outOfTime.fault() : faultOf(problem),
+    fault: limit.signal.aborted ? lockTimeoutError.fault() : plainErrorOf(error),
   });
   const acquired = await attemptLock(purpose, deps, bounds).catch(failed);
   if (acquired.kind === 'busy') return { kind: 'busy', holder: acquired.holder.node };
@@ -125,23 +125,23 @@ async function whileHeld<T>(
   limit: AbortController,
   work: () => Promise<T>,
 ): Promise<T> {
-  const lastRenewalMs = clock.nowMs() + longestWorkMs;
-  const asked = { ...bounds, timeoutMs: lockedWorkLimitMs / 2 };
-  let isOver = false;
+  const lastRenewalMs = clock.nowMs() + maxWorkMs;
+  const renewOptions = { ...bounds, timeoutMs: lockedWorkLimitMs / 2 };
+  let isDone = false;
   let timer: unknown;
   const renew = async () => {
-    const askedMs = clock.nowMs();
-    if (leaseId !== null) await endpoint.renewLease(leaseId, asked);
-    if (isOver) return;
+    const requestedAtMs = clock.nowMs();
+    if (leaseId !== null) await endpoint.renewLease(leaseId, renewOptions);
+    if (isDone) return;
     clock.clearTimeout(timer);
-    const leftMs = askedMs + lockedWorkLimitMs - clock.nowMs();
+    const leftMs = requestedAtMs + lockedWorkLimitMs - clock.nowMs();
     timer = clock.setTimeout(() => limit.abort(), leftMs);
   };
   const renewAgain = async () => {
-    if (leaseId === null || clock.nowMs() >= lastRenewalMs) return longestWorkMs;
+    if (leaseId === null || clock.nowMs() >= lastRenewalMs) return maxWorkMs;
     return renew().then(
       () => renewEveryMs,
-      () => renewAgainAfterMs,
+      () => renewRetryMs,
     );
   };
   await renew();
@@ -149,7 +149,7 @@ async function whileHeld<T>(
   try {
     return await work();
   } finally {
-    isOver = true;
+    isDone = true;
     renewals.stop();
     clock.clearTimeout(timer);
   }

@@ -1,24 +1,24 @@
 import { z } from 'zod';
 import type { EtcdSettings, LeavingMember } from '../../../machines/cluster-orders.ts';
 import type { ClusterRecord } from '../../../machines/facts.ts';
-import { seatsOf } from '../../../machines/membership/size.ts';
+import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import { nextSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue, Revision } from '../client/endpoint.ts';
 import { EtcdFault } from '../client/etcd-fault.ts';
-import { nextRecord, parseClusterRecord, withFormerSizes } from './cluster-record.ts';
-import { clusterRecordKey, ordersKey } from './keys.ts';
+import { parseClusterRecord, serializeRecord, withFormerSizes } from './cluster-record.ts';
+import { clusterRecordKey, requestsKey } from './keys.ts';
 
-const told = z.string().min(1).regex(namePattern);
+const displayText = z.string().min(1).regex(namePattern);
 
 /** A loose schema, so that a rewrite keeps fields that a newer e2d wrote. */
-const orderSchema = z.looseObject({
-  by: told,
+const requestSchema = z.looseObject({
+  by: displayText,
   at: z.iso.datetime(),
   /** A description of the request, such as `from 3 to 5 members`. */
-  what: told,
+  what: displayText,
   /** Absent for a resize, and for requests whose completion is not tracked. */
   about: z.literal('settings').exactOptional(),
   /** Absent for requests whose completion is not tracked. */
@@ -27,45 +27,45 @@ const orderSchema = z.looseObject({
 });
 
 /** An operator's request to change the cluster, and its outcome. */
-export type ClusterOrder = Readonly<z.infer<typeof orderSchema>>;
+export type ClusterRequest = Readonly<z.infer<typeof requestSchema>>;
 
 /** How many requests the history keeps. */
-const mostOrders = 20;
-const mostLeaving = 16;
+const maxRequests = 20;
+const maxLeaving = 16;
 
 /** The cluster record and the latest requests, oldest first. */
-export interface OrderedMembers {
+export interface RecordWithRequests {
   readonly record: ClusterRecord;
-  readonly orders: readonly ClusterOrder[];
+  readonly orders: readonly ClusterRequest[];
 }
 
-interface Found extends OrderedMembers {
+interface Found extends RecordWithRequests {
   readonly revision: Revision;
   readonly pairs: readonly (KeyValue | undefined)[];
 }
 
-const keys = [clusterRecordKey, ordersKey] as const;
+const keys = [clusterRecordKey, requestsKey] as const;
 
 /**
  * Reads the cluster's current state, desired state and latest requests through the quorum.
  * @throws EtcdFault `not-found` if the cluster has no record yet.
  */
-export async function readOrders(
+export async function readClusterRequests(
   endpoint: EtcdEndpoint,
-  bounds: CallOptions,
-): Promise<OrderedMembers> {
-  const { record, orders } = await find(endpoint, bounds);
+  callOptions: CallOptions,
+): Promise<RecordWithRequests> {
+  const { record, orders } = await readRecordAndRequests(endpoint, callOptions);
   return { record, orders };
 }
 
-interface Asked {
+interface BaseRequest {
   readonly by: string;
   readonly at: Date;
   /** What the operator's preview was based on. Absent if there was no preview. */
-  readonly seen?: OrderedMembers;
+  readonly seen?: RecordWithRequests;
 }
 
-export interface SizeOrder extends Asked {
+export interface ResizeRequest extends BaseRequest {
   readonly size: number;
 }
 
@@ -73,7 +73,7 @@ export interface SizeOrder extends Asked {
  * Refuses a request if another one was made after its preview. The record's edition cannot tell
  * that, because it also changes when e2d completes an earlier request.
  */
-function refuseStalePreview(current: OrderedMembers, seen = current): void {
+function refuseStalePreview(current: RecordWithRequests, seen = current): void {
   if (latestRequest(current) === latestRequest(seen)) return;
   throw new E2dError('The desired state of the cluster changed after this preview was made.', {
     code: 'E2D_SUPERSEDED',
@@ -81,29 +81,29 @@ function refuseStalePreview(current: OrderedMembers, seen = current): void {
   });
 }
 
-function latestRequest({ record, orders }: OrderedMembers): string {
+function latestRequest({ record, orders }: RecordWithRequests): string {
   const { by, at, what } = orders.at(-1) ?? {};
-  return JSON.stringify([record.lineage, seatsOf(record), by, at, what]);
+  return JSON.stringify([record.lineage, desiredSizeOf(record), by, at, what]);
 }
 
 /**
  * Requests a new size, replacing any unfinished resize. Throws `E2D_SUPERSEDED` if another request
  * was made after `seen`.
  */
-export function orderSize(
+export function requestResize(
   endpoint: EtcdEndpoint,
-  { by, size, at, seen }: SizeOrder,
-  bounds: CallOptions,
-): Promise<OrderedMembers> {
-  return change(endpoint, bounds, ({ record, orders }) => {
+  { by, size, at, seen }: ResizeRequest,
+  callOptions: CallOptions,
+): Promise<RecordWithRequests> {
+  return updateRecord(endpoint, callOptions, ({ record, orders }) => {
     refuseStalePreview({ record, orders }, seen);
     const from = record.requiredSize;
     const what = `from ${from} to ${size} members`;
-    const order = { by, at: at.toISOString(), what, outcome: 'under way' } as const;
+    const request = { by, at: at.toISOString(), what, outcome: 'under way' } as const;
     return {
       // Set even if it equals the old size, because members may have joined or left meanwhile.
       record: { ...record, ...withFormerSizes(from, record), wantedSize: size },
-      orders: [...ended(orders, { at, how: 'replaced' }), order],
+      orders: [...withOutcome(orders, { at, how: 'replaced' }), request],
     };
   });
 }
@@ -112,14 +112,14 @@ export function orderSize(
 export function writeSizeReached(
   endpoint: EtcdEndpoint,
   { size, at }: { readonly size: number; readonly at: Date },
-  bounds: CallOptions,
-): Promise<OrderedMembers> {
-  return change(endpoint, bounds, (found) => {
+  callOptions: CallOptions,
+): Promise<RecordWithRequests> {
+  return updateRecord(endpoint, callOptions, (found) => {
     const { wantedSize, ...record } = found.record;
     if (wantedSize !== size) return found;
     return {
       record: { ...record, requiredSize: size, ...withFormerSizes(size, record) },
-      orders: ended(found.orders, { at, how: 'reached' }),
+      orders: withOutcome(found.orders, { at, how: 'reached' }),
     };
   });
 }
@@ -128,18 +128,18 @@ export function writeSizeReached(
  * Requests etcd settings for all members, replacing any unfinished settings request. `changed`
  * derives them from the last requested settings.
  */
-export function orderSettings(
+export function requestSettings(
   endpoint: EtcdEndpoint,
-  { by, what, changed, at, since }: SettingsOrder,
-  bounds: CallOptions,
-): Promise<OrderedMembers> {
-  return change(endpoint, bounds, ({ record, orders }) => {
+  { by, what, changed, at, since }: SettingsRequest,
+  callOptions: CallOptions,
+): Promise<RecordWithRequests> {
+  return updateRecord(endpoint, callOptions, ({ record, orders }) => {
     const { settings: known = { flags: {} } } = record;
     // A member that cannot run the new version must know which version to fall back to.
     const settings = since === undefined ? known : { ...known, version: since };
     const { wantedSettings = settings } = record;
-    const wanted = changed(wantedSettings, editionAfter(record, '0'));
-    const order = {
+    const desired = changed(wantedSettings, editionAfter(record, '0'));
+    const request = {
       by,
       at: at.toISOString(),
       what,
@@ -148,11 +148,13 @@ export function orderSettings(
     } as const;
     // A plain restart does not replace an earlier request.
     const isRestart =
-      JSON.stringify(withoutRestarts(wanted)) === JSON.stringify(withoutRestarts(wantedSettings));
-    const before = isRestart ? orders : ended(orders, { about: 'settings', at, how: 'replaced' });
+      JSON.stringify(withoutRestarts(desired)) === JSON.stringify(withoutRestarts(wantedSettings));
+    const before = isRestart
+      ? orders
+      : withOutcome(orders, { about: 'settings', at, how: 'replaced' });
     return {
-      record: { ...record, ...(since && { settings }), wantedSettings: wanted },
-      orders: [...before, order],
+      record: { ...record, ...(since && { settings }), wantedSettings: desired },
+      orders: [...before, request],
     };
   });
 }
@@ -161,7 +163,7 @@ function withoutRestarts({ restarts: _, ...settings }: EtcdSettings): EtcdSettin
   return settings;
 }
 
-export interface SettingsOrder {
+export interface SettingsRequest {
   readonly by: string;
   readonly what: string;
   readonly at: Date;
@@ -175,18 +177,18 @@ export interface SettingsOrder {
 export function writeSettingsReached(
   endpoint: EtcdEndpoint,
   { settings, at }: { readonly settings: EtcdSettings; readonly at: Date },
-  bounds: CallOptions,
-): Promise<OrderedMembers> {
-  return change(endpoint, bounds, (found) => {
+  callOptions: CallOptions,
+): Promise<RecordWithRequests> {
+  return updateRecord(endpoint, callOptions, (found) => {
     const { wantedSettings, ...record } = found.record;
     if (wantedSettings === undefined) return found;
     if (JSON.stringify(nextSettings(found.record)) !== JSON.stringify(settings)) return found;
-    const { via: _, ...wanted } = wantedSettings;
-    const isEnd = JSON.stringify(wanted) === JSON.stringify(settings);
-    return isEnd
+    const { via: _, ...desired } = wantedSettings;
+    const isFinalStep = JSON.stringify(desired) === JSON.stringify(settings);
+    return isFinalStep
       ? {
           record: { ...record, settings },
-          orders: ended(found.orders, { about: 'settings', at, how: 'reached' }),
+          orders: withOutcome(found.orders, { about: 'settings', at, how: 'reached' }),
         }
       : { record: { ...found.record, settings }, orders: found.orders };
   });
@@ -197,41 +199,41 @@ export function writeSettingsReached(
  */
 export async function orderDeparture(
   endpoint: EtcdEndpoint,
-  { by, member, at, seen, isOff = false }: Departure,
-  bounds: CallOptions,
-): Promise<OrderedMembers> {
-  const { members } = await endpoint.memberList(bounds);
+  { by, member, at, seen, isOff = false }: DepartureRequest,
+  callOptions: CallOptions,
+): Promise<RecordWithRequests> {
+  const { members } = await endpoint.memberList(callOptions);
   // Once a member whose node may rejoin has left, its entry is no longer needed.
-  const isOver = ({ id, mayReturn }: LeavingMember) =>
+  const hasLeft = ({ id, mayReturn }: LeavingMember) =>
     mayReturn === true && !members.some((one) => one.id === id);
-  return change(endpoint, bounds, ({ record: { leaving = [], ...record }, orders }) => {
+  return updateRecord(endpoint, callOptions, ({ record: { leaving = [], ...record }, orders }) => {
     refuseStalePreview({ record, orders }, seen);
-    const others = leaving.filter((one) => one.id !== member.id && !isOver(one));
-    const now = isOff ? others : [...others, member].slice(-mostLeaving);
+    const others = leaving.filter((one) => one.id !== member.id && !hasLeft(one));
+    const nextLeaving = isOff ? others : [...others, member].slice(-maxLeaving);
     const what = isOff
       ? `${member.name} may join again`
       : `${member.name} is to ${member.mayReturn ? 'be replaced' : 'leave'}`;
     return {
-      record: now.length === 0 ? record : { ...record, leaving: now },
+      record: nextLeaving.length === 0 ? record : { ...record, leaving: nextLeaving },
       orders: [...orders, { by, at: at.toISOString(), what }],
     };
   });
 }
 
-export interface Departure extends Asked {
+export interface DepartureRequest extends BaseRequest {
   readonly member: LeavingMember;
   readonly isOff?: boolean;
 }
 
 /** Returns a snapshot's request history, with unfinished requests marked `forgotten`. */
-export function ordersAfterRestore(value: string | undefined): readonly ClusterOrder[] {
-  return parseOrders(value).map((one) =>
+export function requestsAfterRestore(value: string | undefined): readonly ClusterRequest[] {
+  return parseRequests(value).map((one) =>
     one.outcome === 'under way' ? { ...one, outcome: 'forgotten' } : one,
   );
 }
 
-function ended(
-  orders: readonly ClusterOrder[],
+function withOutcome(
+  orders: readonly ClusterRequest[],
   {
     at,
     how,
@@ -241,7 +243,7 @@ function ended(
     readonly how: 'reached' | 'replaced';
     readonly about?: 'settings';
   },
-): readonly ClusterOrder[] {
+): readonly ClusterRequest[] {
   return orders.map((one) =>
     one.outcome === 'under way' && one.about === about
       ? { ...one, outcome: how, endedAt: at.toISOString() }
@@ -250,31 +252,31 @@ function ended(
 }
 
 /** After a concurrent write, the read and the update are retried. */
-const mostAttempts = 5;
+const maxAttempts = 5;
 
-async function change(
+async function updateRecord(
   endpoint: EtcdEndpoint,
-  bounds: CallOptions,
-  changed: (found: OrderedMembers) => OrderedMembers,
-): Promise<OrderedMembers> {
-  for (let attempt = 0; attempt < mostAttempts; attempt += 1) {
-    const { pairs, revision, ...found } = await find(endpoint, bounds);
+  callOptions: CallOptions,
+  changed: (found: RecordWithRequests) => RecordWithRequests,
+): Promise<RecordWithRequests> {
+  for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
+    const { pairs, revision, ...found } = await readRecordAndRequests(endpoint, callOptions);
     const changes = changed(found);
     if (changes === found) return found;
     const edition = editionAfter(found.record, revision);
-    const wanted = { ...changes, record: { ...changes.record, edition } };
+    const desired = { ...changes, record: { ...changes.record, edition } };
     const values = [
-      nextRecord(wanted.record, pairs[0]?.value),
-      JSON.stringify(wanted.orders.slice(-mostOrders)),
+      serializeRecord(desired.record, pairs[0]?.value),
+      JSON.stringify(desired.orders.slice(-maxRequests)),
     ];
     const { succeeded } = await endpoint.transact(
       {
         conditions: keys.map((key, at) => ({ key, modRevision: pairs[at]?.modRevision ?? '0' })),
         success: keys.map((key, at) => ({ kind: 'put', key, value: values[at] ?? '' })),
       },
-      bounds,
+      callOptions,
     );
-    if (succeeded) return wanted;
+    if (succeeded) return desired;
   }
   throw new EtcdFault(
     'unavailable',
@@ -290,17 +292,20 @@ function editionAfter({ edition = 0 }: ClusterRecord, revision: Revision): numbe
   return Math.max(Number(revision), edition + 1);
 }
 
-async function find(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<Found> {
+async function readRecordAndRequests(
+  endpoint: EtcdEndpoint,
+  callOptions: CallOptions,
+): Promise<Found> {
   const success = keys.map((key) => ({ kind: 'get', key }) as const);
-  const { found, revision } = await endpoint.transact({ conditions: [], success }, bounds);
+  const { found, revision } = await endpoint.transact({ conditions: [], success }, callOptions);
   const pairs = found.map(([pair]) => pair);
   const record = pairs[0] === undefined ? null : parseClusterRecord(pairs[0]);
   if (record === null)
     throw new EtcdFault('not-found', 'The cluster has no e2d cluster record yet.');
-  return { record, orders: parseOrders(pairs[1]?.value), pairs, revision };
+  return { record, orders: parseRequests(pairs[1]?.value), pairs, revision };
 }
 
 /** An invalid value counts as empty, because it is only a history. */
-function parseOrders(value: string | undefined): readonly ClusterOrder[] {
-  return z.array(orderSchema).safeParse(jsonOrNull(value ?? '')).data ?? [];
+function parseRequests(value: string | undefined): readonly ClusterRequest[] {
+  return z.array(requestSchema).safeParse(jsonOrNull(value ?? '')).data ?? [];
 }

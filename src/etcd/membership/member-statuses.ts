@@ -1,6 +1,6 @@
 import type {
   ClusterId,
-  Fault,
+  ErrorInfo,
   Member,
   MemberId,
   MemberList,
@@ -8,40 +8,40 @@ import type {
 } from '../../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
-import { EtcdFault, faultOf } from '../client/etcd-fault.ts';
+import { EtcdFault, plainErrorOf } from '../client/etcd-fault.ts';
 
 /** Each member's status from its own endpoint, or the error if it did not answer. */
-export interface MemberAnswers {
+export interface MemberStatusResults {
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
-  readonly faults: Readonly<Record<MemberId, Fault>>;
+  readonly faults: Readonly<Record<MemberId, ErrorInfo>>;
   /** The endpoint at which each member answered. */
   readonly found: ReadonlyMap<MemberId, EtcdEndpoint>;
 }
 
 /** Queries all members in parallel at their own client URLs. Never rejects. */
-export async function askMembers(
+export async function queryMembers(
   { clusterId, members }: MemberList,
   endpoints: EndpointPool,
   options: CallOptions,
-): Promise<MemberAnswers> {
+): Promise<MemberStatusResults> {
   const statuses: Record<MemberId, MemberStatus> = {};
-  const faults: Record<MemberId, Fault> = {};
+  const faults: Record<MemberId, ErrorInfo> = {};
   const found = new Map<MemberId, EtcdEndpoint>();
-  const ask = async (member: Member) => {
+  const query = async (member: Member) => {
     try {
-      const { status, endpoint } = await askMember(member, clusterId, { endpoints, ...options });
+      const { status, endpoint } = await queryMember(member, clusterId, { endpoints, ...options });
       statuses[member.id] = status;
       found.set(member.id, endpoint);
-    } catch (problem) {
-      faults[member.id] = faultOf(problem);
+    } catch (error) {
+      faults[member.id] = plainErrorOf(error);
     }
   };
-  await Promise.all(members.map(ask));
+  await Promise.all(members.map(query));
   return { statuses, faults, found };
 }
 
 /** Returns the first client URL's answer that has the expected member id and cluster id. */
-async function askMember(
+async function queryMember(
   member: Member,
   clusterId: ClusterId,
   { endpoints, ...options }: CallOptions & { readonly endpoints: EndpointPool },
@@ -52,7 +52,7 @@ async function askMember(
       `Member ${member.id} has not started: it has no client URL.`,
     );
   }
-  const ask = async (url: string) => {
+  const query = async (url: string) => {
     const endpoint = endpoints.at(url);
     const status = await endpoint.status(options);
     const answer = { status, endpoint };
@@ -61,8 +61,8 @@ async function askMember(
     throw new EtcdFault('wrong-member', `${url} is served by member ${status.memberId}.`);
   };
   try {
-    return await Promise.any(member.clientUrls.map(ask));
-  } catch (problem) {
-    throw problem instanceof AggregateError ? problem.errors[0] : problem;
+    return await Promise.any(member.clientUrls.map(query));
+  } catch (error) {
+    throw error instanceof AggregateError ? error.errors[0] : error;
   }
 }

@@ -33,8 +33,8 @@ import { parsePause } from './pause.ts';
 const lockTtlSeconds = 10;
 export const lockedWorkLimitMs = 8_000;
 
-const told = z.string().regex(namePattern);
-const holderSchema = z.object({ node: told, change: told });
+const displayText = z.string().regex(namePattern);
+const holderSchema = z.object({ node: displayText, change: displayText });
 
 /** The node that holds the lock, and the change that it holds it for. */
 export type LockHolder = Readonly<z.infer<typeof holderSchema>>;
@@ -73,7 +73,7 @@ export type LockAttempt =
   | { readonly kind: 'busy'; readonly holder: LockHolder };
 
 /** Read in the transaction that takes the lock, so the holder sees every earlier pause. */
-const read: readonly Operation[] = [
+const readOperations: readonly Operation[] = [
   { kind: 'get', key: removalsPrefix, prefix: true },
   { kind: 'get', key: additionsPrefix, prefix: true },
   { kind: 'get', key: pauseKey },
@@ -100,35 +100,40 @@ export async function acquireLock(
   try {
     const leaseId = await endpoint.grantLease(ttlSeconds, options);
     const put: Operation = { kind: 'put', key: lockKey, value: JSON.stringify(holder), leaseId };
-    const taken = endpoint.transact({ ...unlessHeld, success: [...read, put] }, options);
-    const answer = await taken.catch(async (problem: unknown) => {
+    const transaction = endpoint.transact(
+      { ...unlessHeld, success: [...readOperations, put] },
+      options,
+    );
+    const response = await transaction.catch(async (error: unknown) => {
       // The transaction may have succeeded, which would block the lock until the lease expires.
       await endpoint.revokeLease(leaseId, { timeoutMs: 2_000 }).catch(() => undefined);
-      throw problem;
+      throw error;
     });
-    if (answer.succeeded) return held(answer.found, leaseId);
+    if (response.succeeded) return heldAttempt(response.found, leaseId);
     await endpoint.revokeLease(leaseId, options);
-    return busy(answer.found);
-  } catch (problem) {
-    if (!(problem instanceof EtcdFault) || problem.code !== 'no-space') throw problem;
-    const answer = await endpoint.transact({ ...unlessHeld, success: read }, options);
-    return answer.succeeded ? held(answer.found, null) : busy(answer.found);
+    return busyAttempt(response.found);
+  } catch (error) {
+    if (!(error instanceof EtcdFault) || error.code !== 'no-space') throw error;
+    const response = await endpoint.transact({ ...unlessHeld, success: readOperations }, options);
+    return response.succeeded ? heldAttempt(response.found, null) : busyAttempt(response.found);
   }
 }
 
 type Found = Awaited<ReturnType<EtcdEndpoint['transact']>>['found'];
 
-function held(
+function heldAttempt(
   [removals = [], additions = [], pauses = [], records = []]: Found,
   leaseId: LeaseId | null,
 ): LockAttempt {
-  const unfinishedAdditions = additions.filter(ends).flatMap(({ key }) => addedUrlOf(key) ?? []);
+  const unfinishedAdditions = additions
+    .filter(hasLease)
+    .flatMap(({ key }) => addedUrlOf(key) ?? []);
   const removed = removals
-    .filter(ends)
+    .filter(hasLease)
     .toSorted((a, b) => Number(a.modRevision) - Number(b.modRevision))
     .map((pair) => ({ ...pair, memberId: pair.key.slice(removalsPrefix.length) }));
   const replacements = removed.flatMap(({ memberId, value, leaseId = '0' }) => {
-    const peerUrl = replacedAt(value);
+    const peerUrl = replacedPeerUrl(value);
     return peerUrl === null ? [] : [{ memberId, peerUrl, leaseId }];
   });
   const isRepeated = (memberId: MemberId) => {
@@ -149,16 +154,16 @@ function held(
 const replacementSchema = z.object({ kind: z.literal('sameAddress'), peerUrl: z.string() });
 
 /** Returns the peer URL if the reason for a removal is `sameAddress` (S12), or else null. */
-function replacedAt(value: string): string | null {
+function replacedPeerUrl(value: string): string | null {
   return replacementSchema.safeParse(jsonOrNull(value)).data?.peerUrl ?? null;
 }
 
 /** A key that a client wrote back has no lease, and would count forever instead of for an hour. */
-function ends({ leaseId }: KeyValue): boolean {
+function hasLease({ leaseId }: KeyValue): boolean {
   return leaseId !== undefined;
 }
 
-function busy([pairs]: Found): LockAttempt {
+function busyAttempt([pairs]: Found): LockAttempt {
   return { kind: 'busy', holder: parseHolder(pairs?.[0]?.value) };
 }
 

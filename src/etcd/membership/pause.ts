@@ -8,8 +8,12 @@ import type { CallOptions, EtcdEndpoint, KeyValue } from '../client/endpoint.ts'
 import { parseClusterRecord } from './cluster-record.ts';
 import { clusterRecordKey, lockKey, pauseKey } from './keys.ts';
 
-const told = z.string().min(1).regex(namePattern);
-const pauseSchema = z.object({ by: told, why: told, at: z.iso.datetime().exactOptional() });
+const displayText = z.string().min(1).regex(namePattern);
+const pauseSchema = z.object({
+  by: displayText,
+  why: displayText,
+  at: z.iso.datetime().exactOptional(),
+});
 
 /** Parses the value of the pause key. An invalid value also pauses the cluster (S1). */
 export function parsePause(value: string): Pause {
@@ -22,7 +26,7 @@ export function parsePause(value: string): Pause {
 const pauseEndRefreshMs = 60_000;
 
 /** The operator's desired state for the cluster, from one read through the quorum. */
-export type Wanted = Pick<OwnProbe, 'pause' | 'size'>;
+export type DesiredState = Pick<OwnProbe, 'pause' | 'size'>;
 
 /**
  * Returns a function that reads the pause state and the desired size through the quorum. It reads
@@ -31,31 +35,34 @@ export type Wanted = Pick<OwnProbe, 'pause' | 'size'>;
 export function desiredStateReader(
   endpoint: EtcdEndpoint,
   now: () => number,
-): (bounds: CallOptions) => Promise<Wanted> {
-  let known = { revision: '0', askedMs: 0, untilMs: null as number | null };
-  return async (bounds) => {
-    const { found } = await endpoint.transact({ conditions: [], success: read }, bounds);
+): (callOptions: CallOptions) => Promise<DesiredState> {
+  let cached = { revision: '0', askedMs: 0, untilMs: null as number | null };
+  return async (callOptions) => {
+    const { found } = await endpoint.transact(
+      { conditions: [], success: readOperations },
+      callOptions,
+    );
     const [[pair] = [], [recorded] = []] = found;
     const record = recorded === undefined ? null : parseClusterRecord(recorded);
     const size =
       record === null ? {} : { size: { lineage: record.lineage, ...desiredStateIn(record) } };
     if (pair === undefined) return size;
     const askedMs = now();
-    const isKnown =
-      known.revision === pair.modRevision &&
+    const isCached =
+      cached.revision === pair.modRevision &&
       askedMs <
-        Math.min(known.askedMs + pauseEndRefreshMs, known.untilMs ?? Number.POSITIVE_INFINITY);
-    if (!isKnown) {
-      const leftMs = await timeLeftMs(endpoint, pair, bounds);
+        Math.min(cached.askedMs + pauseEndRefreshMs, cached.untilMs ?? Number.POSITIVE_INFINITY);
+    if (!isCached) {
+      const leftMs = await timeLeftMs(endpoint, pair, callOptions);
       const untilMs = leftMs === null ? null : Math.round(now() + leftMs);
-      known = { revision: pair.modRevision, askedMs, untilMs };
+      cached = { revision: pair.modRevision, askedMs, untilMs };
     }
     const end = pair.leaseId === undefined ? ({ isEndless: true } as const) : {};
-    return { ...size, pause: { ...parsePause(pair.value), untilMs: known.untilMs, ...end } };
+    return { ...size, pause: { ...parsePause(pair.value), untilMs: cached.untilMs, ...end } };
   };
 }
 
-const read = [
+const readOperations = [
   { kind: 'get', key: pauseKey },
   { kind: 'get', key: clusterRecordKey },
 ] as const;
@@ -64,21 +71,21 @@ const read = [
 async function timeLeftMs(
   endpoint: EtcdEndpoint,
   { leaseId }: KeyValue,
-  bounds: CallOptions,
+  callOptions: CallOptions,
 ): Promise<number | null> {
   if (leaseId === undefined) return null;
-  const seconds = await endpoint.timeToLive(leaseId, bounds).catch(() => null);
+  const seconds = await endpoint.timeToLive(leaseId, callOptions).catch(() => null);
   return seconds === null ? null : seconds * 1_000;
 }
 
-export interface PauseOrder {
+export interface PauseRequest {
   readonly by: string;
   readonly why: string;
   readonly at: Date;
   readonly lastsMs: number;
 }
 
-export interface BegunPause {
+export interface BeginPauseResult {
   /** The pause that this one replaced, with its remaining time. */
   readonly replaced: (Pause & { readonly leftMs: number | null }) | null;
   /** The membership lock of a change that was already in progress, or null. */
@@ -91,10 +98,10 @@ export interface BegunPause {
  */
 export async function beginPause(
   endpoint: EtcdEndpoint,
-  { lastsMs, by, why, at }: PauseOrder,
-  bounds: CallOptions,
-): Promise<BegunPause> {
-  const leaseId = await endpoint.grantLease(Math.ceil(lastsMs / 1_000), bounds);
+  { lastsMs, by, why, at }: PauseRequest,
+  callOptions: CallOptions,
+): Promise<BeginPauseResult> {
+  const leaseId = await endpoint.grantLease(Math.ceil(lastsMs / 1_000), callOptions);
   const value = JSON.stringify({ by, why, at });
   const { found } = await endpoint.transact(
     {
@@ -105,27 +112,30 @@ export async function beginPause(
         { kind: 'put', key: pauseKey, value, leaseId },
       ],
     },
-    bounds,
+    callOptions,
   );
   const [[before] = [], locks = []] = found;
   // A lock without a lease has no holder and would never be released.
   const lock = locks.find((one) => one.leaseId !== undefined) ?? null;
   if (before === undefined) return { replaced: null, lock };
-  const leftMs = await timeLeftMs(endpoint, before, bounds);
-  await endLease(endpoint, before, bounds);
+  const leftMs = await timeLeftMs(endpoint, before, callOptions);
+  await revokePauseLease(endpoint, before, callOptions);
   return { replaced: { ...parsePause(before.value), leftMs }, lock };
 }
 
 /** Ends the cluster's pause and returns it. Null if it was not paused. */
-export async function endPause(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<Pause | null> {
+export async function endPause(
+  endpoint: EtcdEndpoint,
+  callOptions: CallOptions,
+): Promise<Pause | null> {
   const success = [
     { kind: 'get', key: pauseKey },
     { kind: 'delete', key: pauseKey },
   ] as const;
-  const { found } = await endpoint.transact({ conditions: [], success }, bounds);
+  const { found } = await endpoint.transact({ conditions: [], success }, callOptions);
   const [[pause] = []] = found;
   if (pause === undefined) return null;
-  await endLease(endpoint, pause, bounds);
+  await revokePauseLease(endpoint, pause, callOptions);
   return parsePause(pause.value);
 }
 
@@ -133,11 +143,11 @@ export async function endPause(endpoint: EtcdEndpoint, bounds: CallOptions): Pro
  * Revokes the lease of a finished pause. This is only cleanup, as the lease would expire anyway. If
  * e2d did not write the key, other keys may share its lease, so the lease is left alone.
  */
-async function endLease(
+async function revokePauseLease(
   endpoint: EtcdEndpoint,
   { leaseId, value }: KeyValue,
-  bounds: CallOptions,
+  callOptions: CallOptions,
 ): Promise<void> {
   if (leaseId === undefined || parsePause(value).by === null) return;
-  await endpoint.revokeLease(leaseId, bounds).catch(() => undefined);
+  await endpoint.revokeLease(leaseId, callOptions).catch(() => undefined);
 }

@@ -2,34 +2,36 @@ import { z } from 'zod';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
-import { EtcdFault, faultOf } from '../client/etcd-fault.ts';
+import { EtcdFault, plainErrorOf } from '../client/etcd-fault.ts';
 import { readClusterRecord } from './cluster-record.ts';
-import { restoreOrderKey } from './keys.ts';
+import { restoreRequestKey } from './keys.ts';
 
-const orderSchema = z.object({ planId: z.string(), lineage: z.string(), snapshotId: z.string() });
+const requestSchema = z.object({ planId: z.string(), lineage: z.string(), snapshotId: z.string() });
 
 /**
  * Writes the restore request into the cluster itself. No node acts on gossip alone, so only a
  * client with write access to the cluster can roll it back.
  */
-export async function writeOrder(
+export async function writeRestoreRequest(
   endpoint: EtcdEndpoint,
   plan: BootstrapPlan,
   options?: CallOptions,
 ): Promise<void> {
-  const { lineage, snapshotId } = orderOf(plan);
+  const { lineage, snapshotId } = requestOf(plan);
   const record = await readClusterRecord(endpoint, options);
   if (record?.lineage !== lineage) {
-    const sentence = `The cluster has lineage ${record?.lineage ?? 'unknown'}, not ${lineage}.`;
-    throw new EtcdFault('unexpected-answer', sentence);
+    const message = `The cluster has lineage ${record?.lineage ?? 'unknown'}, not ${lineage}.`;
+    throw new EtcdFault('unexpected-answer', message);
   }
-  const order = { planId: plan.id, lineage, snapshotId };
+  const request = { planId: plan.id, lineage, snapshotId };
   try {
-    await endpoint.put(restoreOrderKey, JSON.stringify(order), options);
-  } catch (problem) {
-    const isForKeys = ['no-space', 'corrupt'].some((code) => faultOf(problem).code === code);
-    if (!isForKeys) throw problem;
-    await writeOrderAsRole(endpoint, plan, options);
+    await endpoint.put(restoreRequestKey, JSON.stringify(request), options);
+  } catch (error) {
+    const rejectsKeyWrites = ['no-space', 'corrupt'].some(
+      (code) => plainErrorOf(error).code === code,
+    );
+    if (!rejectsKeyWrites) throw error;
+    await writeRequestAsRole(endpoint, plan, options);
   }
 }
 
@@ -39,37 +41,39 @@ export async function writeOrder(
  * locked out. Both still accept roles from anyone who may write keys. The role is discarded with
  * the old data. The role of an abandoned plan is deleted by the next request.
  */
-async function writeOrderAsRole(
+async function writeRequestAsRole(
   endpoint: EtcdEndpoint,
   plan: BootstrapPlan,
   options?: CallOptions,
 ): Promise<void> {
-  const orders = (await endpoint.roles(options)).filter((role) => role.startsWith(orderRolePrefix));
-  for (const role of orders) await endpoint.deleteRole(role, options);
-  await endpoint.addRole(orderRoleOf(plan), options);
+  const requestRoles = (await endpoint.roles(options)).filter((role) =>
+    role.startsWith(requestRolePrefix),
+  );
+  for (const role of requestRoles) await endpoint.deleteRole(role, options);
+  await endpoint.addRole(requestRoleOf(plan), options);
 }
 
-const orderRolePrefix = 'e2d-restore-';
+const requestRolePrefix = 'e2d-restore-';
 
 /** Returns the role name for a plan. The plan id covers its snapshot and its members. */
-function orderRoleOf({ id }: BootstrapPlan): string {
-  return `${orderRolePrefix}${id}`;
+function requestRoleOf({ id }: BootstrapPlan): string {
+  return `${requestRolePrefix}${id}`;
 }
 
 /**
  * Rejects with an `EtcdFault` unless the cluster holds the restore request for exactly this plan.
  */
-export async function checkOrder(
+export async function checkRestoreRequest(
   endpoint: EtcdEndpoint,
   plan: BootstrapPlan,
   options?: CallOptions,
 ): Promise<void> {
-  const { lineage, snapshotId } = orderOf(plan);
-  const pair = await endpoint.get(restoreOrderKey, options);
-  const order = pair === null ? null : orderSchema.safeParse(jsonOrNull(pair.value)).data;
-  const stands =
-    order?.planId === plan.id && order.lineage === lineage && order.snapshotId === snapshotId;
-  if (stands || (await endpoint.roles(options)).includes(orderRoleOf(plan))) return;
+  const { lineage, snapshotId } = requestOf(plan);
+  const pair = await endpoint.get(restoreRequestKey, options);
+  const request = pair === null ? null : requestSchema.safeParse(jsonOrNull(pair.value)).data;
+  const matches =
+    request?.planId === plan.id && request.lineage === lineage && request.snapshotId === snapshotId;
+  if (matches || (await endpoint.roles(options)).includes(requestRoleOf(plan))) return;
   throw new EtcdFault(
     'unexpected-answer',
     `Gossip announces the rollback plan ${plan.id}, but the cluster has no matching restore ` +
@@ -77,6 +81,6 @@ export async function checkOrder(
   );
 }
 
-function orderOf({ id, snapshot }: BootstrapPlan) {
+function requestOf({ id, snapshot }: BootstrapPlan) {
   return { planId: id, lineage: snapshot?.replaces ?? '', snapshotId: snapshot?.id ?? '' };
 }

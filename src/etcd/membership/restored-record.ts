@@ -4,8 +4,8 @@ import { settingsAfterRestore } from '../../../machines/rolling-restart/next-set
 import type { CallOptions, Condition, EtcdEndpoint, Operation } from '../client/endpoint.ts';
 import { EtcdFault } from '../client/etcd-fault.ts';
 import { parseClusterRecord, withFormerSizes } from './cluster-record.ts';
-import { clusterRecordKey, ordersKey, snapshotMarkerKey, volatilePrefix } from './keys.ts';
-import { ordersAfterRestore } from './member-orders.ts';
+import { clusterRecordKey, requestsKey, snapshotMarkerKey, volatilePrefix } from './keys.ts';
+import { requestsAfterRestore } from './member-orders.ts';
 
 export interface RestoredCluster {
   /** The record of the new lineage. Its parent is filled in from the snapshot. */
@@ -24,27 +24,27 @@ export async function writeRestoredRecord(
   options?: CallOptions,
 ): Promise<ClusterRecord> {
   const old = await endpoint.get(clusterRecordKey, options);
-  const orders = ordersAfterRestore((await endpoint.get(ordersKey, options))?.value);
+  const requests = requestsAfterRestore((await endpoint.get(requestsKey, options))?.value);
   const known = old && parseClusterRecord(old);
   if (known?.lineage === record.lineage) return known;
   const { id: snapshotId, sha256, revision, replaces, isOrdered, isByHand, leftBehind } = restored;
   const lineage = known?.lineage ?? replaces ?? null;
-  const isGivenUp = isOrdered === true && replaces !== undefined;
+  const isDiscarded = isOrdered === true && replaces !== undefined;
   const parent = {
     lineage,
     snapshotId,
     revision,
-    ...(isGivenUp ? { replaces } : {}),
+    ...(isDiscarded ? { replaces } : {}),
     ...(isByHand === true ? { isByHand } : {}),
     ...(leftBehind === undefined ? {} : { leftBehind }),
   };
-  const ancestors = ancestorsBefore(parent, known, record, givenUpWith(restored));
+  const ancestors = ancestorsBefore(parent, known, record, discardedAncestors(restored));
   const history =
-    orders.length === 0
+    requests.length === 0
       ? []
-      : [{ kind: 'put', key: ordersKey, value: JSON.stringify(orders) } as const];
+      : [{ kind: 'put', key: requestsKey, value: JSON.stringify(requests) } as const];
   // S23: the nodes may run a newer etcd by now, which cannot return to the snapshot's version.
-  const renewed: ClusterRecord = {
+  const newRecord: ClusterRecord = {
     lineage: record.lineage,
     requiredSize: record.requiredSize,
     parent,
@@ -61,8 +61,8 @@ export async function writeRestoredRecord(
     {
       conditions: [condition],
       success: [
-        ...clearedAround([clusterRecordKey, ...history.map(({ key }) => key), snapshotMarkerKey]),
-        { kind: 'put', key: clusterRecordKey, value: JSON.stringify(renewed) },
+        ...deleteAllExcept([clusterRecordKey, ...history.map(({ key }) => key), snapshotMarkerKey]),
+        { kind: 'put', key: clusterRecordKey, value: JSON.stringify(newRecord) },
         ...history,
         { kind: 'put', key: snapshotMarkerKey, value: JSON.stringify(marker) },
       ],
@@ -70,7 +70,7 @@ export async function writeRestoredRecord(
     },
     options,
   );
-  if (succeeded) return renewed;
+  if (succeeded) return newRecord;
   const present = found[0]?.[0];
   const written = present && parseClusterRecord(present);
   if (written?.lineage === record.lineage) return written;
@@ -81,12 +81,12 @@ export async function writeRestoredRecord(
 }
 
 /** S15: the restore was requested on a disk that predates the latest lineage. */
-function givenUpWith({ successor }: PinnedSnapshot): Pick<ClusterRecord, 'ancestors'> {
+function discardedAncestors({ successor }: PinnedSnapshot): Pick<ClusterRecord, 'ancestors'> {
   return successor === undefined ? {} : { ancestors: [{ lineage: successor, isGivenUp: true }] };
 }
 
 /** Deletes all keys under the prefix except `kept`, which must be sorted: etcd refuses overlaps. */
-function clearedAround(kept: readonly string[]): readonly Operation[] {
+function deleteAllExcept(kept: readonly string[]): readonly Operation[] {
   const starts = [volatilePrefix, ...kept.map((key) => `${key}\0`)];
   const ends = [...kept, prefixEnd];
   return starts.map((key, index) => ({ kind: 'delete', key, end: ends[index] ?? prefixEnd }));

@@ -6,19 +6,19 @@ import { isEtcdAuthError, toEtcdFault } from '../client/etcd-fault.ts';
  * e2d raises it for a nonexistent member to lock clients out. After that, every acknowledged write
  * can be read.
  */
-const shutOut: Alarm = { memberId: 'e2dc105ed', kind: 'corrupt' };
+const lockoutAlarm: Alarm = { memberId: 'e2dc105ed', kind: 'corrupt' };
 
 /** Returns the kind of an alarm, or `shut-out` if e2d raised it to lock clients out. */
 export function alarmKindOf({ memberId, kind }: Alarm): string {
-  return kind === shutOut.kind && memberId === shutOut.memberId ? 'shut-out' : kind;
+  return kind === lockoutAlarm.kind && memberId === lockoutAlarm.memberId ? 'shut-out' : kind;
 }
 
-export function shutClientsOut(endpoint: EtcdEndpoint, options?: CallOptions): Promise<void> {
-  return endpoint.raise(shutOut, options);
+export function lockClientsOut(endpoint: EtcdEndpoint, options?: CallOptions): Promise<void> {
+  return endpoint.raise(lockoutAlarm, options);
 }
 
 export function readmitClients(endpoint: EtcdEndpoint, options?: CallOptions): Promise<void> {
-  return endpoint.disarm(shutOut, options);
+  return endpoint.disarm(lockoutAlarm, options);
 }
 
 /**
@@ -29,11 +29,11 @@ export async function blockerToCopy(
   endpoint: Pick<EtcdEndpoint, 'status' | 'usersMark'>,
   options?: CallOptions,
 ): Promise<string | null> {
-  const users = await endpoint.usersMark(options).catch((problem: unknown) => {
-    if (isEtcdAuthError(toEtcdFault(problem))) return demanded;
-    throw problem;
+  const fingerprint = await endpoint.usersMark(options).catch((error: unknown) => {
+    if (isEtcdAuthError(toEtcdFault(error))) return authEnabledSuffix;
+    throw error;
   });
-  if (users?.endsWith(demanded)) {
+  if (fingerprint?.endsWith(authEnabledSuffix)) {
     return (
       'etcd authentication is enabled, and user passwords cannot be copied: run ' +
       '"e2d etcd auth disable" first'
@@ -47,4 +47,4 @@ export async function blockerToCopy(
 }
 
 /** The suffix of `usersMark` when auth is enabled. */
-const demanded = ' on';
+const authEnabledSuffix = ' on';

@@ -18,7 +18,7 @@ import {
 } from './rotation.ts';
 
 /** The stored rotation, and the revision that an update must match (`0` if there is none yet). */
-export interface HeldRotation {
+export interface StoredRotation {
   readonly rotation: Rotation | null;
   readonly revision: Revision;
 }
@@ -30,7 +30,7 @@ export type Reissued = ReadonlyMap<string, string>;
  * The rotation, the reissued certificates and the reports of the nodes, all at one revision.
  * Reports that cannot be read are left out.
  */
-export interface RotationRegister extends HeldRotation {
+export interface RotationRegister extends StoredRotation {
   readonly reissued: Reissued;
   readonly reports: ReadonlyMap<MemberId, RotationReport>;
 }
@@ -43,16 +43,16 @@ const readReports = { kind: 'get', key: pkiNodesPrefix, prefix: true } as const;
  * Reads the part of the register that a node needs for its own work.
  * @throws EtcdFault `unexpected-answer` if the stored value is not a rotation.
  */
-export async function readRotationOrders(
+export async function readRotationRequest(
   endpoint: EtcdEndpoint,
   bounds: CallOptions,
-): Promise<HeldRotation & { readonly reissued: Reissued }> {
+): Promise<StoredRotation & { readonly reissued: Reissued }> {
   const success = [readRotation, readReissued];
   const { found } = await endpoint.transact({ conditions: [], success }, bounds);
-  return { ...heldIn(found[0]), reissued: reissuedIn(found[1]) };
+  return { ...storedRotationIn(found[0]), reissued: reissuedIn(found[1]) };
 }
 
-/** Reads the whole register. Throws the same errors as `readRotationOrders`. */
+/** Reads the whole register. Throws the same errors as `readRotationRequest`. */
 export async function readRotationRegister(
   endpoint: EtcdEndpoint,
   bounds: CallOptions,
@@ -60,10 +60,14 @@ export async function readRotationRegister(
   const success = [readRotation, readReissued, readReports];
   const { found } = await endpoint.transact({ conditions: [], success }, bounds);
   const reports = (found[2] ?? []).flatMap(({ key, value }) => {
-    const report = parsed(rotationReportSchema, value);
+    const report = parseOrNull(rotationReportSchema, value);
     return report === null ? [] : [[key.slice(pkiNodesPrefix.length), report] as const];
   });
-  return { ...heldIn(found[0]), reissued: reissuedIn(found[1]), reports: new Map(reports) };
+  return {
+    ...storedRotationIn(found[0]),
+    reissued: reissuedIn(found[1]),
+    reports: new Map(reports),
+  };
 }
 
 /** Reads one member's report. Null if it is missing or invalid. */
@@ -75,7 +79,7 @@ export async function readRotationReport(
   const success = [{ kind: 'get', key: `${pkiNodesPrefix}${memberId}` }] as const;
   const { found } = await endpoint.transact({ conditions: [], success }, bounds);
   const [pair] = found[0] ?? [];
-  return pair === undefined ? null : parsed(rotationReportSchema, pair.value);
+  return pair === undefined ? null : parseOrNull(rotationReportSchema, pair.value);
 }
 
 /** A change that applies only if the rotation is unchanged since `revision`. */
@@ -122,10 +126,10 @@ function put(key: string, value: string): Operation {
   return { kind: 'put', key, value };
 }
 
-function heldIn(found: readonly KeyValue[] | undefined): HeldRotation {
+function storedRotationIn(found: readonly KeyValue[] | undefined): StoredRotation {
   const [pair] = found ?? [];
   if (pair === undefined) return { rotation: null, revision: '0' };
-  const rotation = parsed(rotationSchema, pair.value);
+  const rotation = parseOrNull(rotationSchema, pair.value);
   if (rotation !== null) return { rotation, revision: pair.modRevision };
   throw new EtcdFault(
     'unexpected-answer',
@@ -137,6 +141,6 @@ function reissuedIn(found: readonly KeyValue[] = []): Reissued {
   return new Map(found.map(({ key, value }) => [key.slice(reissuedPrefix.length), value]));
 }
 
-function parsed<T>(schema: z.ZodType<T>, text: string): T | null {
+function parseOrNull<T>(schema: z.ZodType<T>, text: string): T | null {
   return schema.safeParse(jsonOrNull(text)).data ?? null;
 }

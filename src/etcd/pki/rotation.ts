@@ -5,7 +5,7 @@ import { namePattern } from '../../errors/shown.ts';
 import { isSignedByOldCa } from './warrant.ts';
 
 /** A CA. Nodes add it to their trusted CAs, and find it there by its fingerprint. */
-const authoritySchema = z
+const caSchema = z
   .object({
     /** Exactly one certificate, in PEM. */
     certificate: z.string().max(64 * 1024),
@@ -14,15 +14,15 @@ const authoritySchema = z
      */
     fingerprint: z.string(),
   })
-  .refine(isAuthority);
+  .refine(isValidCa);
 
 /** A loose schema, so that writing the next phase keeps fields that a newer e2d wrote. */
 export const rotationSchema = z
   .looseObject({
     id: z.string().min(1).regex(namePattern),
     phase: z.enum(rotationPhases),
-    old: authoritySchema,
-    new: authoritySchema,
+    old: caSchema,
+    new: caSchema,
     /** The signature from `signRotation`. */
     warrant: z.string().max(4_096),
     /** RFC 3339, like all timestamps below. */
@@ -35,7 +35,7 @@ export type Rotation = Readonly<z.infer<typeof rotationSchema>>;
 
 const fingerprints = z.array(z.string()).readonly();
 /** Limits the files of each kind in a report, as each takes time to check. A node has far fewer. */
-const mostFiles = 8;
+const maxFiles = 8;
 
 export const rotationReportSchema = z.object({
   /** The member's name. */
@@ -45,7 +45,7 @@ export const rotationReportSchema = z.object({
   /** The node's CA files, each with the CAs that it contains. */
   trusted: z
     .array(z.object({ path: z.string(), authorities: fingerprints }).readonly())
-    .max(mostFiles)
+    .max(maxFiles)
     .readonly(),
   /** The CAs that the running etcd was started with. Null if etcd is not running. */
   etcd: z.object({ clients: fingerprints, peers: fingerprints }).readonly().nullable(),
@@ -60,7 +60,7 @@ export const rotationReportSchema = z.object({
         })
         .readonly(),
     )
-    .max(mostFiles)
+    .max(maxFiles)
     .readonly(),
   /** Why the node cannot continue automatically. Each message includes the manual fix. */
   problems: z.array(z.string()).readonly(),
@@ -74,10 +74,10 @@ export const rotationReportSchema = z.object({
 /** The report of one node on its progress in a rotation. */
 export type RotationReport = Readonly<z.infer<typeof rotationReportSchema>>;
 
-function isAuthority({ certificate, fingerprint }: Record<'certificate' | 'fingerprint', string>) {
+function isValidCa({ certificate, fingerprint }: Record<'certificate' | 'fingerprint', string>) {
   try {
-    const read = new X509Certificate(certificate);
-    return read.ca && read.toString() === certificate && read.fingerprint256 === fingerprint;
+    const parsed = new X509Certificate(certificate);
+    return parsed.ca && parsed.toString() === certificate && parsed.fingerprint256 === fingerprint;
   } catch {
     return false;
   }

@@ -1,9 +1,9 @@
 import { createPrivateKey, type KeyObject, sign, verify } from 'node:crypto';
 
 /** Signs a text with a private key in PEM, and returns the signature in Base64. */
-export function signed(text: string, key: Buffer | string): string {
-  const opened = createPrivateKey(key);
-  return sign(digestFor(opened), Buffer.from(text), opened).toString('base64');
+export function signText(text: string, key: Buffer | string): string {
+  const privateKey = createPrivateKey(key);
+  return sign(digestFor(privateKey), Buffer.from(text), privateKey).toString('base64');
 }
 
 export function isSigned(text: string, signature: string, publicKey: KeyObject): boolean {

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import { isSigned, signed } from './signed-text.ts';
+import { isSigned, signText } from './signed-text.ts';
 
 /** The parts of a CA rotation that the old CA signs. Nothing else needs its approval. */
-interface Warranted {
+interface SignedFields {
   readonly id: string;
   readonly old: { readonly certificate: string; readonly fingerprint: string };
   readonly new: { readonly fingerprint: string };
@@ -13,19 +13,19 @@ interface Warranted {
  * write access to etcd or a certificate from the old CA is not enough. `key` is the old CA's
  * private key in PEM.
  */
-export function signRotation(change: Warranted, key: string): string {
-  return signed(textOf(change), key);
+export function signRotation(rotation: SignedFields, key: string): string {
+  return signText(textToSign(rotation), key);
 }
 
-export function isSignedByOldCa(change: Warranted & { readonly warrant: string }): boolean {
+export function isSignedByOldCa(rotation: SignedFields & { readonly warrant: string }): boolean {
   try {
-    const { publicKey } = new X509Certificate(change.old.certificate);
-    return isSigned(textOf(change), change.warrant, publicKey);
+    const { publicKey } = new X509Certificate(rotation.old.certificate);
+    return isSigned(textToSign(rotation), rotation.warrant, publicKey);
   } catch {
     return false;
   }
 }
 
-function textOf({ id, old, new: next }: Warranted): string {
+function textToSign({ id, old, new: next }: SignedFields): string {
   return `e2d pki rotate\n${id}\n${old.fingerprint}\n${next.fingerprint}\n`;
 }

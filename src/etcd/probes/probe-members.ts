@@ -1,6 +1,6 @@
 import { defer, type Observable } from 'rxjs';
 import type {
-  Fault,
+  ErrorInfo,
   Member,
   MemberId,
   MemberList,
@@ -9,8 +9,8 @@ import type {
 } from '../../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
-import { faultOf } from '../client/etcd-fault.ts';
-import { askMembers, type MemberAnswers } from '../membership/member-statuses.ts';
+import { plainErrorOf } from '../client/etcd-fault.ts';
+import { type MemberStatusResults, queryMembers } from '../membership/member-statuses.ts';
 import type { ProbeTiming } from './probe-own.ts';
 import { abortable$, repeatProbe$ } from './repeat-probe.ts';
 
@@ -18,14 +18,14 @@ import { abortable$, repeatProbe$ } from './repeat-probe.ts';
 export interface MembersProbe {
   readonly atMs: number;
   /** The member list from a linearizable read of the local endpoint. An error means no quorum. */
-  readonly members: MemberList | Fault;
+  readonly members: MemberList | ErrorInfo;
   /** The members that were queried. Without quorum, these come from the endpoint's local list. */
   readonly asked: readonly Member[];
   /**
    * The statuses of members that answered with the right id. `faults` has the errors of the others.
    */
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
-  readonly faults: Readonly<Record<MemberId, Fault>>;
+  readonly faults: Readonly<Record<MemberId, ErrorInfo>>;
   /**
    * The leader's raft progress. It is read only while there is a learner or an unreachable member.
    */
@@ -47,21 +47,21 @@ export interface MembersProbeOptions extends ProbeTiming {
  * Reads the member list from the first endpoint that answers, because one client port may be
  * unreachable while the others are not.
  */
-export function firstToList(endpoints: readonly Lister[]): Lister {
+export function firstAvailableLister(endpoints: readonly Lister[]): Lister {
   const memberList = async (options?: CallOptions): Promise<MemberList> => {
-    let fault: unknown;
+    let lastError: unknown;
     for (const endpoint of endpoints) {
-      const answer = await endpoint.memberList(options).catch((problem) => {
-        fault = problem;
+      const list = await endpoint.memberList(options).catch((error) => {
+        lastError = error;
       });
-      if (answer) return answer;
+      if (list) return list;
     }
-    throw fault;
+    throw lastError;
   };
   return { memberList };
 }
 
-const nobody: MemberAnswers = { statuses: {}, faults: {}, found: new Map() };
+const noResults: MemberStatusResults = { statuses: {}, faults: {}, found: new Map() };
 
 /**
  * Probes every member repeatedly. Without quorum, it uses the endpoint's local member list, because
@@ -72,15 +72,16 @@ export function probeMembers$(options: MembersProbeOptions): Observable<MembersP
   return defer(() => {
     let known: MemberList | undefined;
     const probe = async (signal: AbortSignal) => {
-      const bounds = { timeoutMs, signal };
-      const members = await endpoint.memberList(bounds).catch(faultOf);
+      const callOptions = { timeoutMs, signal };
+      const members = await endpoint.memberList(callOptions).catch(plainErrorOf);
       known =
         'members' in members
           ? members
-          : await endpoint.memberList({ ...bounds, linearizable: false }).catch(() => known);
-      const answers = known === undefined ? nobody : await askMembers(known, endpoints, bounds);
-      const progress = known === undefined ? null : await progressOf(known, answers, bounds);
-      const { statuses, faults } = answers;
+          : await endpoint.memberList({ ...callOptions, linearizable: false }).catch(() => known);
+      const results =
+        known === undefined ? noResults : await queryMembers(known, endpoints, callOptions);
+      const progress = known === undefined ? null : await progressOf(known, results, callOptions);
+      const { statuses, faults } = results;
       const asked = known?.members ?? [];
       return { atMs: now(), members, asked, statuses, faults, progress };
     };
@@ -90,12 +91,12 @@ export function probeMembers$(options: MembersProbeOptions): Observable<MembersP
 
 async function progressOf(
   { members }: MemberList,
-  { statuses, found }: MemberAnswers,
-  bounds: CallOptions,
+  { statuses, found }: MemberStatusResults,
+  callOptions: CallOptions,
 ): Promise<RaftProgress | null> {
   const leader = members.find(({ id }) => statuses[id]?.leaderId === id);
   const endpoint = found.get(leader?.id ?? '');
-  const isOfInterest = members.some(({ id, learner }) => learner || !statuses[id]);
-  if (endpoint === undefined || !isOfInterest) return null;
-  return endpoint.raftProgress(bounds).catch(() => null);
+  const isNeeded = members.some(({ id, learner }) => learner || !statuses[id]);
+  if (endpoint === undefined || !isNeeded) return null;
+  return endpoint.raftProgress(callOptions).catch(() => null);
 }

@@ -1,7 +1,7 @@
 import { type Observable, of, type SchedulerLike } from 'rxjs';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
-import { faultOf, isEtcdAuthError, toEtcdFault } from '../client/etcd-fault.ts';
+import { isEtcdAuthError, plainErrorOf, toEtcdFault } from '../client/etcd-fault.ts';
 import { desiredStateReader } from '../membership/pause.ts';
 import { alarmKindOf } from '../membership/shut-out.ts';
 import { abortable$, repeatProbe$ } from './repeat-probe.ts';
@@ -45,11 +45,11 @@ async function probeOwn(
 ): Promise<TimedProbe> {
   const [throughQuorum, serializable, status] = await Promise.all([
     readWanted(bounds).then(
-      (wanted) => ({ linearizable: 'ok' as const, ...wanted }),
-      unlessRefused,
+      (desired) => ({ linearizable: 'ok' as const, ...desired }),
+      resultOfFailedRead,
     ),
-    endpoint.serializableRead(bounds).then(() => 'ok' as const, faultOf),
-    endpoint.status(bounds).catch(faultOf),
+    endpoint.serializableRead(bounds).then(() => 'ok' as const, plainErrorOf),
+    endpoint.status(bounds).catch(plainErrorOf),
   ]);
   const alarms = 'alarms' in status ? status.alarms.map(alarmKindOf) : [];
   return { atMs: now(), probe: { ...throughQuorum, serializable, status, alarms } };
@@ -59,9 +59,9 @@ async function probeOwn(
  * A read that is denied has still passed through the quorum, but does not show whether the cluster
  * is paused.
  */
-function unlessRefused(problem: unknown): Pick<OwnProbe, 'linearizable' | 'pauseIsHidden'> {
-  const fault = toEtcdFault(problem);
-  return isEtcdAuthError(fault)
+function resultOfFailedRead(error: unknown): Pick<OwnProbe, 'linearizable' | 'pauseIsHidden'> {
+  const etcdError = toEtcdFault(error);
+  return isEtcdAuthError(etcdError)
     ? { linearizable: 'ok', pauseIsHidden: true }
-    : { linearizable: fault.fault() };
+    : { linearizable: etcdError.fault() };
 }

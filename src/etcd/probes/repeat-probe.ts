@@ -15,7 +15,7 @@ import {
   timer,
 } from 'rxjs';
 
-export interface Cadence {
+export interface ProbeSchedule {
   /** The time between the starts of two probes. A change triggers an immediate probe. */
   readonly everyMs$: Observable<number>;
   /**
@@ -30,7 +30,7 @@ export interface Cadence {
  * the running probe. A probe must not complete synchronously, or no further probe starts.
  */
 export function repeatProbe$<T>(
-  { everyMs$, now$ = NEVER, scheduler }: Cadence,
+  { everyMs$, now$ = NEVER, scheduler }: ProbeSchedule,
   probe: () => Observable<T>,
 ): Observable<T> {
   const ticks$ = everyMs$.pipe(
@@ -64,17 +64,17 @@ export function abortable$<T>(probe: (signal: AbortSignal) => Promise<T>): Obser
     const abort = new AbortController();
     // All members are queried in parallel and each call adds a listener, which is not a leak.
     setMaxListeners(0, abort.signal);
-    let isOver = false;
+    let isDone = false;
     probe(abort.signal).then(
       (value) => {
-        isOver = true;
+        isDone = true;
         subscriber.next(value);
         subscriber.complete();
       },
-      (problem) => subscriber.error(problem),
+      (error) => subscriber.error(error),
     );
     return () => {
-      if (!isOver) abort.abort();
+      if (!isDone) abort.abort();
     };
   });
 }

@@ -16,9 +16,9 @@ import type {
 } from '../../../machines/facts.ts';
 import { wasDiscardedFor } from '../../../machines/lifecycle/ancestry.ts';
 import {
+  type ClusterQuery,
   chooseCluster,
   mayBelongToOtherCluster,
-  type Seeker,
   type SeenCluster,
 } from '../../../machines/lifecycle/choose-cluster.ts';
 import { memberName } from '../../../machines/quorum.ts';
@@ -31,11 +31,11 @@ import {
   toEtcdFault,
 } from '../client/etcd-fault.ts';
 import { readClusterRecord } from '../membership/cluster-record.ts';
-import { askMembers } from '../membership/member-statuses.ts';
+import { queryMembers } from '../membership/member-statuses.ts';
 import { abortable$ } from './repeat-probe.ts';
 
 /** An address at which a node of a cluster may answer. */
-export interface SurveyTarget {
+export interface ClusterProbeTarget {
   readonly clientUrl: string;
   /** The cluster that the node claims to belong to, or null if it claims none. */
   readonly clusterId: ClusterId | null;
@@ -43,9 +43,9 @@ export interface SurveyTarget {
   readonly serves?: boolean;
 }
 
-export interface SurveyParts {
+export interface ClusterProbeParts {
   readonly endpoints: EndpointPool;
-  readonly seeker: Seeker;
+  readonly seeker: ClusterQuery;
 }
 
 /**
@@ -54,34 +54,36 @@ export interface SurveyParts {
  * still find the cluster that replaced the seeker's. Never rejects.
  */
 export async function surveyCluster(
-  targets: readonly SurveyTarget[],
-  { endpoints, seeker }: SurveyParts,
-  bounds: CallOptions,
+  targets: readonly ClusterProbeTarget[],
+  { endpoints, seeker }: ClusterProbeParts,
+  callOptions: CallOptions,
 ): Promise<ClusterAnswer> {
   const distrusted: string[] = [];
   const refused: string[] = [];
-  const ask = async ({ clientUrl, clusterId }: SurveyTarget): Promise<SeenCluster> => {
+  const query = async ({ clientUrl, clusterId }: ClusterProbeTarget): Promise<SeenCluster> => {
     try {
-      const cluster = await askCluster(clientUrl, endpoints, bounds);
+      const cluster = await queryCluster(clientUrl, endpoints, callOptions);
       if (clusterId === null || clusterId === cluster.clusterId) return cluster;
-      const sentence = `${clientUrl} is served by cluster ${cluster.clusterId}, not ${clusterId}.`;
-      throw new EtcdFault('wrong-cluster', sentence);
-    } catch (problem) {
-      const fault = toEtcdFault(problem);
-      if (isCertificateError(fault)) distrusted.push(clientUrl);
-      if (isEtcdAuthError(fault)) refused.push(clientUrl);
-      throw fault;
+      const message = `${clientUrl} is served by cluster ${cluster.clusterId}, not ${clusterId}.`;
+      throw new EtcdFault('wrong-cluster', message);
+    } catch (error) {
+      const etcdError = toEtcdFault(error);
+      if (isCertificateError(etcdError)) distrusted.push(clientUrl);
+      if (isEtcdAuthError(etcdError)) refused.push(clientUrl);
+      throw etcdError;
     }
   };
-  const firsts = claimedClusters(targets).map((claimed) =>
-    Promise.any(targets.filter(({ clusterId }) => clusterId === claimed).map(ask)).catch(() => []),
+  const firstResponses = claimedClusters(targets).map((claimed) =>
+    Promise.any(targets.filter(({ clusterId }) => clusterId === claimed).map(query)).catch(
+      () => [],
+    ),
   );
-  const heir = findSuccessorCluster(targets, { endpoints, seeker }, bounds);
-  const seen = distinct((await Promise.all(firsts)).flat());
+  const successor = findSuccessorCluster(targets, { endpoints, seeker }, callOptions);
+  const seen = distinct((await Promise.all(firstResponses)).flat());
   const chosen = chooseCluster(seen, seeker);
   const [cluster, ...others] = chosen;
   if (cluster === undefined) {
-    const found = await heir;
+    const found = await successor;
     return {
       kind: 'silent',
       ...(distrusted.length === 0 ? {} : { distrusted }),
@@ -91,16 +93,16 @@ export async function surveyCluster(
   }
   if (others.length > 0) return { kind: 'several', clusters: chosen.map(sketchOf) };
   // An endpoint that refuses this node does not count as unreachable.
-  const unheard = targets.filter(
+  const servingTargets = targets.filter(
     ({ clientUrl, serves }) => serves && ![...distrusted, ...refused].includes(clientUrl),
   );
-  const silent = claimedClusters(unheard).flatMap((id) =>
+  const unreachableClusters = claimedClusters(servingTargets).flatMap((id) =>
     id === null || seen.some(({ clusterId }) => clusterId === id) ? [] : [id],
   );
   const { clusterId, members, record } = cluster;
-  if (mayBelongToOtherCluster(cluster, seeker, silent))
+  if (mayBelongToOtherCluster(cluster, seeker, unreachableClusters))
     return { kind: 'silent', candidate: clusterId };
-  const { statuses } = await askMembers(cluster, endpoints, bounds);
+  const { statuses } = await queryMembers(cluster, endpoints, callOptions);
   return { kind: 'answers', clusterId, members, answering: Object.keys(statuses), record };
 }
 
@@ -109,7 +111,7 @@ function sketchOf({ clusterId, members, record }: SeenCluster): ClusterSummary {
   return { clusterId, requiredSize: record?.requiredSize ?? null, names };
 }
 
-function claimedClusters(targets: readonly SurveyTarget[]): readonly (ClusterId | null)[] {
+function claimedClusters(targets: readonly ClusterProbeTarget[]): readonly (ClusterId | null)[] {
   return [...new Set(targets.map(({ clusterId }) => clusterId))];
 }
 
@@ -122,48 +124,55 @@ function distinct(clusters: readonly SeenCluster[]): readonly SeenCluster[] {
  * have replaced the seeker's cluster with theirs.
  */
 async function findSuccessorCluster(
-  targets: readonly SurveyTarget[],
-  { endpoints, seeker }: SurveyParts,
-  bounds: CallOptions,
+  targets: readonly ClusterProbeTarget[],
+  { endpoints, seeker }: ClusterProbeParts,
+  callOptions: CallOptions,
 ): Promise<ReplacementCluster | null> {
   if (seeker.clusterId === null) return null;
   const others = targets.filter(
     ({ clusterId }) => clusterId !== null && clusterId !== seeker.clusterId,
   );
-  const ask = async ({ clientUrl, clusterId }: SurveyTarget): Promise<ReplacementCluster> => {
-    const heir = await askCluster(clientUrl, endpoints, { ...bounds, linearizable: false });
-    const isIt = heir.clusterId === clusterId && wasDiscardedFor(heir.record, seeker.lineage);
-    return isIt
-      ? heir
+  const query = async ({
+    clientUrl,
+    clusterId,
+  }: ClusterProbeTarget): Promise<ReplacementCluster> => {
+    const successor = await queryCluster(clientUrl, endpoints, {
+      ...callOptions,
+      linearizable: false,
+    });
+    const isSuccessor =
+      successor.clusterId === clusterId && wasDiscardedFor(successor.record, seeker.lineage);
+    return isSuccessor
+      ? successor
       : Promise.reject(new Error(`${clientUrl} is not a successor of this cluster`));
   };
-  return Promise.any(others.map(ask)).catch(() => null);
+  return Promise.any(others.map(query)).catch(() => null);
 }
 
-async function askCluster(
+async function queryCluster(
   clientUrl: string,
   endpoints: EndpointPool,
-  bounds: CallOptions & { readonly linearizable?: boolean },
+  callOptions: CallOptions & { readonly linearizable?: boolean },
 ): Promise<ReplacementCluster> {
   const endpoint = endpoints.at(clientUrl);
   const [list, record] = await Promise.all([
-    endpoint.memberList(bounds),
-    readClusterRecord(endpoint, bounds),
+    endpoint.memberList(callOptions),
+    readClusterRecord(endpoint, callOptions),
   ]);
   return { ...list, record };
 }
 
-export interface SurveyOptions {
-  readonly targets$: Observable<readonly SurveyTarget[]>;
+export interface ClusterProbeOptions {
+  readonly targets$: Observable<readonly ClusterProbeTarget[]>;
   /** The time from the end of a survey to the start of the next. */
   readonly pauseMs: number;
   readonly scheduler: SchedulerLike;
-  /** Runs one survey, which unsubscribing cancels. Outside of tests, this is `surveyOnce$`. */
-  readonly survey$: (targets: readonly SurveyTarget[]) => Observable<ClusterAnswer>;
+  /** Runs one survey, which unsubscribing cancels. Outside of tests, this is `probeClustersOnce  /** Runs one survey, which unsubscribing cancels. Outside of tests, this is . */
+  readonly survey$: (targets: readonly ClusterProbeTarget[]) => Observable<ClusterAnswer>;
 }
 
 /** Surveys repeatedly, and restarts immediately when the targets change. */
-export function surveyCluster$(options: SurveyOptions): Observable<ClusterAnswer> {
+export function probeClusters$(options: ClusterProbeOptions): Observable<ClusterAnswer> {
   const { targets$, pauseMs, scheduler, survey$ } = options;
   return targets$.pipe(
     distinctUntilChanged(areSame),
@@ -173,18 +182,22 @@ export function surveyCluster$(options: SurveyOptions): Observable<ClusterAnswer
   );
 }
 
-/** One survey over a pool of endpoints, for `surveyCluster$`. */
-export function surveyOnce$(
-  parts: SurveyParts,
+/** One survey over a pool of endpoints, for `probeClusters
+/** One survey over a pool of endpoints, for . */
+export function probeClustersOnce$(
+  parts: ClusterProbeParts,
   timeoutMs: number,
-): (targets: readonly SurveyTarget[]) => Observable<ClusterAnswer> {
+): (targets: readonly ClusterProbeTarget[]) => Observable<ClusterAnswer> {
   return (targets) =>
     targets.length === 0
       ? of({ kind: 'silent' })
       : abortable$((signal) => surveyCluster(targets, parts, { timeoutMs, signal }));
 }
 
-function areSame(before: readonly SurveyTarget[], after: readonly SurveyTarget[]): boolean {
-  const isAmong = (one: SurveyTarget) => after.some((other) => isDeepStrictEqual(one, other));
+function areSame(
+  before: readonly ClusterProbeTarget[],
+  after: readonly ClusterProbeTarget[],
+): boolean {
+  const isAmong = (one: ClusterProbeTarget) => after.some((other) => isDeepStrictEqual(one, other));
   return before.length === after.length && before.every(isAmong);
 }

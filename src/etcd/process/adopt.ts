@@ -50,7 +50,7 @@ interface FoundEtcd {
 export async function adoptEtcd(options: AdoptOptions): Promise<Adoption> {
   const recorded = await readPidFile(options.stateDir);
   const found = await findEtcd(options.dataDir);
-  if (found === null) return { kind: 'not-running', reason: await whyNot(recorded) };
+  if (found === null) return { kind: 'not-running', reason: await notRunningReason(recorded) };
   if (found.name !== options.name) {
     const reason =
       `process ${found.pid} uses the data directory under the name ` +
@@ -58,8 +58,8 @@ export async function adoptEtcd(options: AdoptOptions): Promise<Adoption> {
     return { kind: 'conflict', pid: found.pid, reason };
   }
   const reason =
-    elsewhere(found, 'initial-advertise-peer-urls', options.peerUrl) ??
-    elsewhere(found, 'advertise-client-urls', options.clientUrl);
+    addressMismatch(found, 'initial-advertise-peer-urls', options.peerUrl) ??
+    addressMismatch(found, 'advertise-client-urls', options.clientUrl);
   if (reason !== null) return { kind: 'conflict', pid: found.pid, reason };
   const log = new EtcdLog(options.stateDir);
   const record = await recordFor(found, recorded, { ...options, log });
@@ -79,11 +79,11 @@ export async function adoptEtcd(options: AdoptOptions): Promise<Adoption> {
  * Returns a reason if etcd does not advertise the expected address, or else null. A running etcd
  * cannot change its addresses, so it would be unreachable at the new one.
  */
-function elsewhere({ pid, args }: FoundEtcd, flag: string, wanted?: string): string | null {
-  const told = flagValue(args, flag)?.split(',');
-  if (wanted === undefined || told === undefined) return null;
-  if (told.some((url) => isSameAddress(url, wanted))) return null;
-  return `process ${pid} still advertises ${told.join(', ')}, not ${wanted}`;
+function addressMismatch({ pid, args }: FoundEtcd, flag: string, wanted?: string): string | null {
+  const advertised = flagValue(args, flag)?.split(',');
+  if (wanted === undefined || advertised === undefined) return null;
+  if (advertised.some((url) => isSameAddress(url, wanted))) return null;
+  return `process ${pid} still advertises ${advertised.join(', ')}, not ${wanted}`;
 }
 
 /** Returns true if any etcd runs on this data dir, whoever launched it. */
@@ -96,7 +96,7 @@ export async function pidOfEtcdOn(dataDir: string): Promise<number | null> {
   return (await findEtcd(dataDir))?.pid ?? null;
 }
 
-async function whyNot(recorded: EtcdPidFile | 'damaged' | null): Promise<string> {
+async function notRunningReason(recorded: EtcdPidFile | 'damaged' | null): Promise<string> {
   if (recorded === null) return 'no etcd was left running';
   if (recorded === 'damaged')
     return 'the PID file is damaged, and no etcd is using this data directory';

@@ -1,10 +1,10 @@
 import type { EtcdExitKind, EtcdExitReason } from '../../../machines/exit-facts.ts';
 import {
+  crashSignalLines,
   differingHashes,
   type ExitLogLine,
-  faultsIn,
+  exitLogLines,
   lastError,
-  lastWords,
   stoppedBySignal,
   withoutValues,
 } from './log-words.ts';
@@ -161,7 +161,7 @@ const rules: readonly Rule[] = [
   },
 ];
 
-const orderlySignals = new Set(['SIGTERM', 'SIGINT']);
+const gracefulSignals = new Set(['SIGTERM', 'SIGINT']);
 
 /**
  * S2: returns true if etcd's data differs from other members', but no two of those agree with each
@@ -187,8 +187,8 @@ export function classifyExit(
   logTail: string,
 ): LoggedExitReason {
   const reason = reasonOfExit(exit, logTail);
-  const isEnded = reason.kind === 'killed' || reason.kind === 'stopped';
-  if (!exit.hang || !isEnded) return reason;
+  const wasStopped = reason.kind === 'killed' || reason.kind === 'stopped';
+  if (!exit.hang || !wasStopped) return reason;
   const sentence = `e2d killed etcd because it was unresponsive: ${exit.hang}.`;
   return { kind: 'killed', sentence, evidence: null };
 }
@@ -197,10 +197,10 @@ function reasonOfExit(
   { code, signal }: { readonly code: number | null; readonly signal: string | null },
   logTail: string,
 ): LoggedExitReason {
-  const words = lastWords(logTail);
-  if (signal !== null && !orderlySignals.has(signal)) return killed(signal);
-  const told = matchExitRules(words, logTail);
-  if (told !== null) return told;
+  const lines = exitLogLines(logTail);
+  if (signal !== null && !gracefulSignals.has(signal)) return killed(signal);
+  const matched = matchExitRules(lines, logTail);
+  if (matched !== null) return matched;
   const unknown = code === null && signal === null;
   if (code === 0 || signal !== null || (unknown && stoppedBySignal(logTail))) return stopped();
   const error = lastError(logTail);
@@ -209,28 +209,28 @@ function reasonOfExit(
     evidence === null
       ? 'It logged no error that e2d recognizes. See etcd.log in the state directory.'
       : `Its last error: ${evidence.replace(/\.$/, '')}.`;
-  if (unknown && !words.some(({ fatal }) => fatal)) {
+  if (unknown && !lines.some(({ fatal }) => fatal)) {
     const cause = 'most likely killed by an operator or the OOM killer';
     return { kind: 'killed', sentence: `etcd exited, ${cause}. ${quote}`, evidence };
   }
-  const how = code === null ? '' : ` with exit code ${code}`;
-  return { kind: 'crashed', sentence: `etcd crashed${how}. ${quote}`, evidence };
+  const exitCodeText = code === null ? '' : ` with exit code ${code}`;
+  return { kind: 'crashed', sentence: `etcd crashed${exitCodeText}. ${quote}`, evidence };
 }
 
 /** Fatal lines take precedence: they say why etcd exited, and the others only what led to it. */
-function matchExitRules(words: readonly ExitLogLine[], logTail: string): LoggedExitReason | null {
-  const fatal = words.filter((word) => word.fatal);
-  const farewell = [...fatal.map(({ text }) => text), ...faultsIn(logTail)].join('\n');
-  for (const considered of [fatal, words]) {
+function matchExitRules(lines: readonly ExitLogLine[], logTail: string): LoggedExitReason | null {
+  const fatal = lines.filter((line) => line.fatal);
+  const fatalOutput = [...fatal.map(({ text }) => text), ...crashSignalLines(logTail)].join('\n');
+  for (const considered of [fatal, lines]) {
     for (const rule of rules) {
       for (const { text } of considered) {
         const match = rule.pattern.exec(text);
         if (match === null || rule.isRefuted?.(logTail)) continue;
         // On a full disk, etcd leaves the end of its WAL half written, and needs space to repair
         // it.
-        const isForRoom = rule.kind === 'corrupt-data' && diskFullPattern.test(logTail);
-        const reason = isForRoom ? diskFull : reasonOf(rule, match);
-        const mayPass = reason.kind === 'corrupt-data' && systemErrorPattern.test(farewell);
+        const isDiskFull = rule.kind === 'corrupt-data' && diskFullPattern.test(logTail);
+        const reason = isDiskFull ? diskFull : reasonOf(rule, match);
+        const mayPass = reason.kind === 'corrupt-data' && systemErrorPattern.test(fatalOutput);
         return { ...reason, ...(mayPass && { mayPass }), evidence: shortened(withoutValues(text)) };
       }
     }

@@ -100,7 +100,7 @@ async function spawnEtcd(options: LaunchOptions, logFd: number): Promise<Spawned
   });
   // Listen before the first await, because both events may fire together.
   const childExit = exitOf(child);
-  return { child, childExit, identity: await started(child, options.exe) };
+  return { child, childExit, identity: await waitForSpawn(child, options.exe) };
 }
 
 function exitOf(child: ChildProcess): Promise<RawExit> {
@@ -109,7 +109,7 @@ function exitOf(child: ChildProcess): Promise<RawExit> {
   });
 }
 
-async function started(child: ChildProcess, exe: string): Promise<ProcessIdentity> {
+async function waitForSpawn(child: ChildProcess, exe: string): Promise<ProcessIdentity> {
   await new Promise<void>((done, fail) => {
     child.once('spawn', done);
     child.once('error', (error) => fail(startFailure(exe, error)));

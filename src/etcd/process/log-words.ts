@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { harmless } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/shown.ts';
 
 /** A line of etcd's log that may explain its exit. */
 export interface ExitLogLine {
@@ -31,14 +31,14 @@ const maxTextLength = 4000;
 /**
  * Returns the lines that may explain an exit, oldest first, preceded by the origin of any panic.
  */
-export function lastWords(tail: string): readonly ExitLogLine[] {
-  const words = tail
+export function exitLogLines(tail: string): readonly ExitLogLine[] {
+  const lines = tail
     .split('\n')
-    .map(wordOf)
-    .filter((word) => word !== null);
+    .map(parseExitLine)
+    .filter((exitLine) => exitLine !== null);
   const raisedAt = firstFrame(tail);
-  if (raisedAt === null) return words;
-  return [{ text: `raised in ${raisedAt}`, fatal: true }, ...words];
+  if (raisedAt === null) return lines;
+  return [{ text: `raised in ${raisedAt}`, fatal: true }, ...lines];
 }
 
 /**
@@ -64,11 +64,11 @@ export function lastError(tail: string): string | null {
     errors.find(({ text }) => text.startsWith('panic: ')) ??
     errors.findLast(({ fatal }) => fatal) ??
     errors.at(-1);
-  return last === undefined ? null : withoutValues(harmless(last.text));
+  return last === undefined ? null : withoutValues(sanitize(last.text));
 }
 
 function errorOf(line: string): ExitLogLine | null {
-  if (!line.startsWith('{')) return wordOf(line);
+  if (!line.startsWith('{')) return parseExitLine(line);
   const parsed = logLine.safeParse(jsonOrNull(line));
   if (!parsed.success) return null;
   const { level, msg, error } = parsed.data;
@@ -85,7 +85,7 @@ export function withoutValues(text: string): string {
 }
 
 /** Returns the lines in which the Go runtime reports the signal that crashed it. */
-export function faultsIn(tail: string): readonly string[] {
+export function crashSignalLines(tail: string): readonly string[] {
   return tail.match(/^\[signal SIG.*$/gm) ?? [];
 }
 
@@ -105,10 +105,10 @@ export function differingHashes(tail: string): readonly number[] {
     });
 }
 
-function wordOf(line: string): ExitLogLine | null {
+function parseExitLine(line: string): ExitLogLine | null {
   if (!line.startsWith('{')) {
     return plainExitLine.test(line)
-      ? { text: harmless(line.slice(0, maxTextLength)), fatal: true }
+      ? { text: sanitize(line.slice(0, maxTextLength)), fatal: true }
       : null;
   }
   const parsed = logLine.safeParse(jsonOrNull(line));
@@ -120,7 +120,7 @@ function wordOf(line: string): ExitLogLine | null {
     .filter(([name]) => !['ts', 'caller', 'stacktrace', 'logger'].includes(name))
     .map(([name, value]) => `${name}=${valueText(value)}`);
   const text = [error === undefined ? msg : `${msg}: ${error}`, ...others].join(' ');
-  return { text: harmless(text.slice(0, maxTextLength)), fatal };
+  return { text: sanitize(text.slice(0, maxTextLength)), fatal };
 }
 
 /** Returns a field's value as text, or `?` if it is nested too deeply to serialize. */

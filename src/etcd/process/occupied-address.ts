@@ -12,8 +12,8 @@ interface Listener {
 }
 
 const listening = '0A';
-const everyIpv4 = '00000000';
-const everyIpv6 = '0'.repeat(32);
+const wildcardIpv4 = '00000000';
+const wildcardIpv6 = '0'.repeat(32);
 
 /**
  * Returns a message about the first of these listen URLs that another process uses. Null if all are
@@ -25,9 +25,11 @@ export async function occupiedAddress(listenUrls: readonly string[]): Promise<st
   for (const listenUrl of listenUrls) {
     const { hostname, port, host } = new URL(listenUrl);
     const address = hostname.replace(/^\[|\]$/g, '');
-    const holder = listeners.find((one) => one.port === Number(port) && covers(one, address));
-    if (holder === undefined || !(await isRefused(address, Number(port)))) continue;
-    return `${host} is in use by ${await nameOf(holder)}`;
+    const holder = listeners.find(
+      (one) => one.port === Number(port) && conflictsWith(one, address),
+    );
+    if (holder === undefined || !(await isAddressInUse(address, Number(port)))) continue;
+    return `${host} is in use by ${await describeListener(holder)}`;
   }
   return null;
 }
@@ -47,10 +49,10 @@ function listenerIn(line: string): readonly Listener[] {
 }
 
 /** Returns true if a listener conflicts with our address. A wildcard on either side always does. */
-function covers({ address }: Listener, own: string): boolean {
-  const every = [everyIpv4, everyIpv6];
+function conflictsWith({ address }: Listener, own: string): boolean {
+  const wildcards = [wildcardIpv4, wildcardIpv6];
   const digits = kernelHexAddress(own);
-  return every.includes(address) || every.includes(digits) || address === digits;
+  return wildcards.includes(address) || wildcards.includes(digits) || address === digits;
 }
 
 /** Formats an address as the kernel prints it: four-byte words in host byte order. */
@@ -63,7 +65,7 @@ function kernelHexAddress(address: string): string {
 }
 
 /** Only a real bind is conclusive: an IPv6 listener may or may not also take the IPv4 port. */
-function isRefused(host: string, port: number): Promise<boolean> {
+function isAddressInUse(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code === 'EADDRINUSE'));
@@ -71,14 +73,14 @@ function isRefused(host: string, port: number): Promise<boolean> {
   });
 }
 
-async function nameOf({ inode }: Listener): Promise<string> {
+async function describeListener({ inode }: Listener): Promise<string> {
   for (const pid of await allPids()) {
     if (!(await readOpenSockets(pid)).includes(inode)) continue;
     const args = (await readCommandLine(pid)) ?? [];
-    const [program = '?'] = args;
+    const [binary = '?'] = args;
     const [name, dataDir] = ['name', 'data-dir'].map((flag) => flagValue(args, flag));
-    const who = name && dataDir ? `, the etcd of ${name} on ${dataDir}` : '';
-    return `process ${pid} (${program})${who}`;
+    const etcdDetails = name && dataDir ? `, the etcd of ${name} on ${dataDir}` : '';
+    return `process ${pid} (${binary})${etcdDetails}`;
   }
   // The kernel hides the processes of other users.
   return 'another process (run "ss -ltnp" as root to identify it)';

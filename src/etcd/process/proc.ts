@@ -101,15 +101,15 @@ export async function allPids(): Promise<readonly number[]> {
 /**
  * Reading one by one takes seconds on a busy machine. All at once could exceed the open file limit.
  */
-const readAtOnce = 64;
+const readBatchSize = 64;
 
 /** Yields all processes whose arguments can be read. */
 export async function* commandLines(): AsyncGenerator<{ pid: number; args: readonly string[] }> {
   const pids = await allPids();
-  for (let at = 0; at < pids.length; at += readAtOnce) {
-    const some = pids.slice(at, at + readAtOnce);
-    const lines = await Promise.all(some.map(readCommandLine));
-    for (const [index, pid] of some.entries()) {
+  for (let at = 0; at < pids.length; at += readBatchSize) {
+    const batch = pids.slice(at, at + readBatchSize);
+    const lines = await Promise.all(batch.map(readCommandLine));
+    for (const [index, pid] of batch.entries()) {
       const args = lines[index];
       if (args) yield { pid, args };
     }

@@ -43,7 +43,7 @@ export interface RawExit {
   readonly signal: string | null;
 }
 
-const killedWithinMs = 10_000;
+const killTimeoutMs = 10_000;
 const adoptedPollMs = 200;
 
 /**
@@ -70,7 +70,7 @@ export class RunningEtcd {
     this.adopted = options.childExit === undefined;
     const ended = options.childExit ?? this.#pollUntilGone();
     this.exited = ended.then((exit) => this.#finish(exit));
-    void this.#keepLogShort();
+    void this.#rotateLogLoop();
   }
 
   /** Aborts when the process has exited or was released. */
@@ -79,7 +79,7 @@ export class RunningEtcd {
   }
 
   /** Records that etcd's data has been compared with the other members', for a later adoption. */
-  async noteCompared(): Promise<void> {
+  async recordCompared(): Promise<void> {
     const { isUncompared: _, ...record } = this.record;
     if (!this.#ended) await writePidFile(this.#options.stateDir, record);
   }
@@ -92,10 +92,10 @@ export class RunningEtcd {
     this.#stopRequested ||= options.hang === undefined;
     this.#hang ??= options.hang ?? null;
     await this.#signal(options.signal ?? 'SIGTERM');
-    const orderly = await this.#exitWithin(options.graceMs, options.hurry);
-    if (orderly !== null) return orderly;
+    const graceful = await this.#exitWithin(options.graceMs, options.hurry);
+    if (graceful !== null) return graceful;
     await this.#signal('SIGKILL');
-    const killed = await this.#exitWithin(killedWithinMs);
+    const killed = await this.#exitWithin(killTimeoutMs);
     if (killed !== null) return killed;
     throw new E2dError(`etcd (process ${this.pid}) did not exit, even after SIGKILL.`, {
       code: 'E2D_ETCD_STUCK',
@@ -137,14 +137,14 @@ export class RunningEtcd {
   }
 
   async #pollUntilGone(): Promise<RawExit> {
-    while (await this.#isThere()) {
+    while (await this.#isRunning()) {
       if (!(await this.#pause(adoptedPollMs))) return new Promise(() => undefined);
     }
     return { code: null, signal: null };
   }
 
   /** A process table that cannot be read says nothing about etcd (S1). */
-  async #isThere(): Promise<boolean> {
+  async #isRunning(): Promise<boolean> {
     try {
       return (await readProcessStat(this.pid))?.startTime === this.record.startTime;
     } catch {
@@ -162,7 +162,7 @@ export class RunningEtcd {
     return { ...exit, reason: classifyExit({ ...exit, hang: this.#hang }, tail) };
   }
 
-  async #keepLogShort(): Promise<void> {
+  async #rotateLogLoop(): Promise<void> {
     while (await this.#pause(this.#options.rotateEveryMs ?? 10_000)) {
       // A full disk or a missing directory does not affect etcd. Rotation is retried next time.
       await this.#options.log.rotateIfLong().catch(() => false);

@@ -30,17 +30,17 @@ export async function conditionOf(pid: number): Promise<ProcessCondition> {
  * machine has lost its address.
  */
 export async function respondsTo(
-  whom: 'peer' | 'client',
+  listener: 'peer' | 'client',
   pid: number,
   timeoutMs: number,
 ): Promise<boolean | null> {
   const args = (await readCommandLine(pid)) ?? [];
-  const urls = flagValue(args, `listen-${whom}-urls`)?.split(',') ?? [];
+  const urls = flagValue(args, `listen-${listener}-urls`)?.split(',') ?? [];
   if (urls.length === 0) return null;
-  const answers = await Promise.all(urls.map((url) => respondsAt(url, timeoutMs)));
-  if (answers.includes(true)) return true;
+  const results = await Promise.all(urls.map((url) => respondsAt(url, timeoutMs)));
+  if (results.includes(true)) return true;
   // A failure to connect to the client port says nothing about etcd itself.
-  return whom === 'client' && answers.includes(null) ? null : false;
+  return listener === 'client' && results.includes(null) ? null : false;
 }
 
 /**
@@ -50,9 +50,9 @@ export async function respondsTo(
  */
 export async function respondsAt(url: string, timeoutMs: number): Promise<boolean | null> {
   const { hostname, port } = new URL(url);
-  const named = hostname.replace(/^\[|\]$/g, '');
+  const bareHost = hostname.replace(/^\[|\]$/g, '');
   // If IPv6 is disabled, its unspecified address is unreachable.
-  const host = named === '::' ? '127.0.0.1' : named;
+  const host = bareHost === '::' ? '127.0.0.1' : bareHost;
   const socket = connect({ host, port: Number(port) });
   try {
     return await new Promise<boolean | null>((done) => {

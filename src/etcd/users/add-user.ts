@@ -18,27 +18,28 @@ export interface NewUser {
 export async function addUser(
   admin: UserAdmin,
   { user, prefix }: NewUser,
-  bounds: CallOptions,
+  callOptions: CallOptions,
 ): Promise<void> {
   const range = prefixRange(prefix);
-  const roles = await admin.rolesOf(user, bounds);
-  if (roles !== null && roles.length > 0) throw exists(`The user ${quoted(user)} already exists`);
-  const permissions = await admin.permissionsOf(user, bounds);
+  const roles = await admin.rolesOf(user, callOptions);
+  if (roles !== null && roles.length > 0)
+    throw userExistsError(`The user ${quoted(user)} already exists`);
+  const permissions = await admin.permissionsOf(user, callOptions);
   if (!(permissions ?? []).every((one) => isReadWrite(one, range))) {
-    throw exists(`The role ${quoted(user)} already exists with different permissions`);
+    throw userExistsError(`The role ${quoted(user)} already exists with different permissions`);
   }
-  if (permissions === null) await admin.addRole(user, bounds);
-  await admin.permit(user, { kind: 'readwrite', ...range }, bounds);
-  if (roles === null) await admin.addUser(user, bounds);
-  await admin.grant(user, user, bounds);
+  if (permissions === null) await admin.addRole(user, callOptions);
+  await admin.permit(user, { kind: 'readwrite', ...range }, callOptions);
+  if (roles === null) await admin.addUser(user, callOptions);
+  await admin.grant(user, user, callOptions);
 }
 
 function quoted(user: string): string {
   return JSON.stringify(user);
 }
 
-function exists(sentence: string): E2dError {
-  return new E2dError(`${sentence}.`, {
+function userExistsError(message: string): E2dError {
+  return new E2dError(`${message}.`, {
     code: 'E2D_USER_EXISTS',
     remedy:
       'Nothing was changed. Run "etcdctl user get" and "etcdctl role get" to see the permissions.',

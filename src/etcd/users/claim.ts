@@ -1,6 +1,6 @@
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import type { MemberId } from '../../../machines/facts.ts';
-import { isSigned, signed } from '../pki/signed-text.ts';
+import { isSigned, signText } from '../pki/signed-text.ts';
 
 /** The member and user that an e2d claims to be. It is stored where other clients can write too. */
 export interface Claim {
@@ -12,11 +12,15 @@ export interface Claim {
  * Signs a claim with the private key (PEM) of the member's server certificate, which only its node
  * has. Returns the signature in Base64.
  */
-export function proofOf(claim: Claim, serverKey: Buffer | string): string {
-  return signed(textOf(claim), serverKey);
+export function signClaim(claim: Claim, serverKey: Buffer | string): string {
+  return signText(textOf(claim), serverKey);
 }
 
-export function isProven(claim: Claim, proof: string | undefined, serverKey: KeyObject): boolean {
+export function verifyClaim(
+  claim: Claim,
+  proof: string | undefined,
+  serverKey: KeyObject,
+): boolean {
   return proof !== undefined && isSigned(textOf(claim), proof, serverKey);
 }
 
@@ -26,7 +30,7 @@ export function isClaimSignedBy(
   proof: string | undefined,
   key: Buffer | string,
 ): boolean {
-  return isProven(claim, proof, createPublicKey(key));
+  return verifyClaim(claim, proof, createPublicKey(key));
 }
 
 function textOf({ memberId, user }: Claim): string {

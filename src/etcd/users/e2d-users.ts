@@ -5,7 +5,7 @@ import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import { e2dUserKey, e2dUsersPrefix } from '../membership/keys.ts';
-import { isClaimSignedBy, isProven, proofOf } from './claim.ts';
+import { isClaimSignedBy, signClaim, verifyClaim } from './claim.ts';
 
 const name = z.string().regex(namePattern);
 /** An entry is only a claim, because any etcd user with access to this key can write it. */
@@ -32,12 +32,12 @@ export async function registerE2dUser(
 ): Promise<boolean> {
   const key = e2dUserKey(memberId);
   const claim = { memberId, user };
-  const there = entrySchema.safeParse(
+  const existing = entrySchema.safeParse(
     jsonOrNull((await endpoint.get(key, bounds))?.value ?? ''),
   ).data;
-  const isSame = there?.user === user && there.node === node;
-  if (isSame && isClaimSignedBy(claim, there.proof, serverKey)) return false;
-  const entry = { user, node, proof: proofOf(claim, serverKey) };
+  const isSame = existing?.user === user && existing.node === node;
+  if (isSame && isClaimSignedBy(claim, existing.proof, serverKey)) return false;
+  const entry = { user, node, proof: signClaim(claim, serverKey) };
   await endpoint.put(key, JSON.stringify(entry), bounds);
   return true;
 }
@@ -59,14 +59,14 @@ export async function verifiedE2dUsers(
   },
 ): Promise<ReadonlyMap<MemberId, E2dUser>> {
   const claims = await readE2dUsers(endpoint, bounds);
-  const looked = members.map(async ({ id, clientUrls: [url] }) => {
+  const verified = members.map(async ({ id, clientUrls: [url] }) => {
     const entry = claims.get(id);
     if (entry === undefined || url === undefined || !url.startsWith('https:')) return [];
     const key = await serverKeyAt(url).catch(() => null);
     const claim = { memberId: id, user: entry.user };
-    return key !== null && isProven(claim, entry.proof, key) ? [[id, entry] as const] : [];
+    return key !== null && verifyClaim(claim, entry.proof, key) ? [[id, entry] as const] : [];
   });
-  return new Map((await Promise.all(looked)).flat());
+  return new Map((await Promise.all(verified)).flat());
 }
 
 /** Returns the claimed users by member id. Entries that cannot be read are left out. */

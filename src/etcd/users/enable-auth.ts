@@ -1,7 +1,7 @@
 import type { Member } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
-import { faultOf } from '../client/etcd-fault.ts';
+import { plainErrorOf } from '../client/etcd-fault.ts';
 import { type E2dUser, type ServerKeyAt, verifiedE2dUsers } from './e2d-users.ts';
 import { ensureUsers, type OnStep, rootUser } from './ensure-users.ts';
 import type { UserAdmin } from './user-admin.ts';
@@ -10,9 +10,9 @@ export interface EnableAuth {
   /** The local member, accessed with this e2d's credentials. */
   readonly endpoint: EtcdEndpoint;
   readonly admin: UserAdmin;
-  /** Opens a new connection to a member as e2d. `asStranger` does so without a certificate. */
+  /** Opens a new connection to a member as e2d. `asAnonymous` does so without a certificate. */
   readonly asE2d: (clientUrl: string) => EtcdEndpoint;
-  readonly asStranger: (clientUrl: string) => EtcdEndpoint;
+  readonly asAnonymous: (clientUrl: string) => EtcdEndpoint;
   /** Returns true if a member serves the JSON gateway. */
   readonly hasJsonGateway: (clientUrl: string) => Promise<boolean>;
   readonly serverKeyAt: ServerKeyAt;
@@ -38,13 +38,13 @@ export interface EnabledAuth {
  */
 export async function enableAuth(request: EnableAuth): Promise<EnabledAuth> {
   const { endpoint, admin, ownUser, moreUsers, bounds, onStep } = request;
-  refuse(unusableUserNames([ownUser, ...moreUsers]));
+  throwIfBlocked(unusableUserNames([ownUser, ...moreUsers]));
   const { members } = await endpoint.memberList(bounds);
   const wasEnabled = await admin.isEnabled(bounds);
   const known = await verifiedE2dUsers(endpoint, { ...request, members });
-  if (!wasEnabled) refuse(await dangers(members, known, request));
-  const told = members.flatMap(({ id }) => known.get(id)?.user ?? []);
-  const e2dUsers = [...new Set([ownUser, ...told, ...moreUsers])].sort();
+  if (!wasEnabled) throwIfBlocked(await findBlockers(members, known, request));
+  const registeredUsers = members.flatMap(({ id }) => known.get(id)?.user ?? []);
+  const e2dUsers = [...new Set([ownUser, ...registeredUsers, ...moreUsers])].sort();
   await ensureUsers({ admin, e2dUsers, bounds, onStep });
   if (!wasEnabled) {
     onStep('enabling authentication');
@@ -58,20 +58,20 @@ export async function enableAuth(request: EnableAuth): Promise<EnabledAuth> {
 /** A key that e2d may read. It need not exist. */
 const accessCheckKey = '/_e2d/cluster';
 
-async function dangers(
+async function findBlockers(
   members: readonly Member[],
   known: ReadonlyMap<string, E2dUser>,
   request: EnableAuth,
 ): Promise<readonly string[]> {
-  const untold = members.filter(({ id }) => !known.has(id));
+  const unregistered = members.filter(({ id }) => !known.has(id));
   const found = [
-    ...(request.moreUsers.length > 0 ? [] : untold.map(unregisteredUserMessage)),
+    ...(request.moreUsers.length > 0 ? [] : unregistered.map(unregisteredUserMessage)),
     ...unusableUserNames([...known.values()].map(({ user }) => user)),
   ];
-  const doors = await Promise.all(
+  const accessProblems = await Promise.all(
     members.map((member) => anonymousAccessProblems(member, request)),
   );
-  return [...found, ...doors.flat()];
+  return [...found, ...accessProblems.flat()];
 }
 
 function unregisteredUserMessage({ name, id }: Member): string {
@@ -96,16 +96,17 @@ function unusableUserNames(users: readonly string[]): readonly string[] {
  */
 async function anonymousAccessProblems(
   { name, clientUrls }: Member,
-  { asE2d, asStranger, hasJsonGateway, bounds }: EnableAuth,
+  { asE2d, asAnonymous, hasJsonGateway, bounds }: EnableAuth,
 ): Promise<readonly string[]> {
   if (clientUrls.length === 0) return [`Member ${name} has not started.`];
-  const plain = clientUrls.find((url) => !url.startsWith('https:'));
-  if (plain !== undefined) return [`Member ${name} serves clients without TLS at ${plain}.`];
+  const plaintextUrl = clientUrls.find((url) => !url.startsWith('https:'));
+  if (plaintextUrl !== undefined)
+    return [`Member ${name} serves clients without TLS at ${plaintextUrl}.`];
   const seen = await Promise.all(
     clientUrls.map(async (url) => ({
       url,
-      isAwake: await answers(asE2d(url), bounds),
-      isOpen: await answers(asStranger(url), bounds),
+      isAwake: await responds(asE2d(url), bounds),
+      isOpen: await responds(asAnonymous(url), bounds),
       hasGateway: await hasJsonGateway(url).catch(() => false),
     })),
   );
@@ -129,19 +130,19 @@ function jsonGatewayMessage(name: string, url: string): string {
 }
 
 /** A refusal from etcd also counts as an answer. */
-async function answers(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<boolean> {
+async function responds(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<boolean> {
   try {
     await endpoint.serializableRead(bounds);
     return true;
-  } catch (problem) {
-    const { code } = faultOf(problem);
+  } catch (error) {
+    const { code } = plainErrorOf(error);
     return code !== 'unavailable' && code !== 'deadline';
   } finally {
     endpoint.close();
   }
 }
 
-function refuse(problems: readonly string[]): void {
+function throwIfBlocked(problems: readonly string[]): void {
   if (problems.length === 0) return;
   throw new E2dError(`Cannot enable authentication. Nothing was changed. ${problems.join(' ')}`, {
     code: 'E2D_AUTH_UNSAFE',

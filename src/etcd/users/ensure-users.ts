@@ -11,9 +11,9 @@ export const rootUser = 'root';
 export const e2dRole = 'e2d';
 
 /** Receives a message before each RPC that changes something. */
-export type OnStep = (sentence: string) => void;
+export type OnStep = (message: string) => void;
 
-export interface Reconciling {
+export interface EnsureUsersRequest {
   readonly admin: UserAdmin;
   /** All etcd users that e2d uses in this cluster. */
   readonly e2dUsers: readonly string[];
@@ -25,7 +25,7 @@ export interface Reconciling {
  * Reconciles the `root` user and role and e2d's own users, one RPC at a time. It skips what is
  * already correct, so the next run completes an interrupted one.
  */
-export async function ensureUsers(request: Reconciling): Promise<void> {
+export async function ensureUsers(request: EnsureUsersRequest): Promise<void> {
   const { admin, e2dUsers, bounds } = request;
   await ensureRole(rootRole, null, request);
   await ensureUser(rootUser, [rootRole], request);
@@ -45,7 +45,7 @@ export async function ensureUsers(request: Reconciling): Promise<void> {
 async function ensureRole(
   role: string,
   range: KeyRange | null,
-  { admin, bounds, onStep }: Reconciling,
+  { admin, bounds, onStep }: EnsureUsersRequest,
 ): Promise<void> {
   const known = await admin.permissionsOf(role, bounds);
   if (known === null) {
@@ -60,7 +60,7 @@ async function ensureRole(
 async function ensureUser(
   user: string,
   roles: readonly string[],
-  { admin, bounds, onStep }: Reconciling,
+  { admin, bounds, onStep }: EnsureUsersRequest,
 ): Promise<void> {
   const known = await admin.rolesOf(user, bounds);
   if (known === null) {
@@ -75,8 +75,8 @@ async function ensureUser(
 }
 
 /** Ignores an `already-exists` error, which means that a concurrent run was faster. */
-function ignoreAlreadyExists(problem: unknown): void {
-  if (toEtcdFault(problem).code !== 'already-exists') throw problem;
+function ignoreAlreadyExists(error: unknown): void {
+  if (toEtcdFault(error).code !== 'already-exists') throw error;
 }
 
 export function isReadWrite({ kind, key, end }: Permission, range: KeyRange): boolean {

@@ -18,6 +18,6 @@ export function prefixRange(prefix: string): KeyRange {
 }
 
 /** Tells whether there are keys that begin with both prefixes. */
-export function haveKeysInCommon(prefix: string, other: string): boolean {
+export function prefixesOverlap(prefix: string, other: string): boolean {
   return prefix.startsWith(other) || other.startsWith(prefix);
 }

@@ -19,32 +19,32 @@ export async function serverKeyOf(
 ): Promise<KeyObject> {
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
-  const named = isIP(host) === 0 ? { servername: host } : {};
-  const bounds = deadline(timeoutMs, signal);
+  const sni = isIP(host) === 0 ? { servername: host } : {};
+  const timeoutSignal = deadline(timeoutMs, signal);
   const socket = connect({
     host,
     port: Number(port),
     ca,
     cert: certificate,
     key,
-    ...named,
+    ...sni,
   });
   const stop = () => socket.destroy(new Error('the TLS handshake timed out'));
-  bounds.addEventListener('abort', stop, { once: true });
+  timeoutSignal.addEventListener('abort', stop, { once: true });
   try {
     return await new Promise<KeyObject>((resolve, reject) => {
       socket.on('error', reject);
       socket.on('secureConnect', () => {
-        const shown = socket.getPeerX509Certificate();
-        if (shown === undefined) reject(new Error('the server presented no certificate'));
-        else resolve(shown.publicKey);
+        const peerCertificate = socket.getPeerX509Certificate();
+        if (peerCertificate === undefined) reject(new Error('the server presented no certificate'));
+        else resolve(peerCertificate.publicKey);
       });
     });
-  } catch (problem) {
-    const code = hasExpired(bounds) ? 'deadline' : 'unavailable';
-    throw new EtcdFault(code, `${url}: cannot get the server certificate.`, problem);
+  } catch (error) {
+    const code = hasExpired(timeoutSignal) ? 'deadline' : 'unavailable';
+    throw new EtcdFault(code, `${url}: cannot get the server certificate.`, error);
   } finally {
-    bounds.removeEventListener('abort', stop);
+    timeoutSignal.removeEventListener('abort', stop);
     socket.destroy();
   }
 }

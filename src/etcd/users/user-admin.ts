@@ -37,45 +37,49 @@ const wireKinds = { read: 'Read', write: 'Write', readwrite: 'Readwrite' } as co
 /** Connects on the first call. The caller must close it. */
 export function openUserAdmin(url: string, options: ConnectionOptions): UserAdmin {
   const connection = new Connection(url, options);
-  const ask = <T>(rpc: Rpc<T>, bounds?: CallOptions) => connection.quorum(rpc, bounds);
+  const callRpc = <T>(rpc: Rpc<T>, callOptions?: CallOptions) =>
+    connection.quorum(rpc, callOptions);
   return {
     url,
-    isEnabled: (bounds) => isEnabled(connection, bounds),
-    async enable(bounds) {
-      await ask(({ auth }, call) => auth.authEnable(call), bounds);
+    isEnabled: (callOptions) => isEnabled(connection, callOptions),
+    async enable(callOptions) {
+      await callRpc(({ auth }, call) => auth.authEnable(call), callOptions);
     },
-    async disable(bounds) {
-      await ask(({ auth }, call) => auth.authDisable(call), bounds);
+    async disable(callOptions) {
+      await callRpc(({ auth }, call) => auth.authDisable(call), callOptions);
     },
-    async users(bounds) {
-      return (await ask(({ auth }, call) => auth.userList(call), bounds)).users;
+    async users(callOptions) {
+      return (await callRpc(({ auth }, call) => auth.userList(call), callOptions)).users;
     },
-    async rolesOf(name, bounds) {
-      const asked = ask(({ auth }, call) => auth.userGet({ name }, call), bounds);
-      const found = await orMissing(asked, 'user name not found');
+    async rolesOf(name, callOptions) {
+      const pending = callRpc(({ auth }, call) => auth.userGet({ name }, call), callOptions);
+      const found = await nullIfNotFound(pending, 'user name not found');
       return found?.roles ?? null;
     },
-    async addUser(name, bounds) {
+    async addUser(name, callOptions) {
       const request = { name, options: { no_password: true } };
-      await ask(({ auth }, call) => auth.userAdd(request, call), bounds);
+      await callRpc(({ auth }, call) => auth.userAdd(request, call), callOptions);
     },
-    async addRole(name, bounds) {
-      await ask(({ auth }, call) => auth.roleAdd({ name }, call), bounds);
+    async addRole(name, callOptions) {
+      await callRpc(({ auth }, call) => auth.roleAdd({ name }, call), callOptions);
     },
-    async permissionsOf(role, bounds) {
-      const asked = ask(({ auth }, call) => auth.roleGet({ role }, call), bounds);
-      const found = await orMissing(asked, 'role name not found');
+    async permissionsOf(role, callOptions) {
+      const pending = callRpc(({ auth }, call) => auth.roleGet({ role }, call), callOptions);
+      const found = await nullIfNotFound(pending, 'role name not found');
       const read = (one: NonNullable<typeof found>['perm'][number]) => {
         return { kind: kinds[one.permType], key: one.key, end: one.range_end };
       };
       return found === null ? null : found.perm.map(read);
     },
-    async permit(name, { kind, key, end }, bounds) {
+    async permit(name, { kind, key, end }, callOptions) {
       const perm = { permType: wireKinds[kind], key, range_end: end };
-      await ask(({ auth }, call) => auth.roleGrantPermission({ name, perm }, call), bounds);
+      await callRpc(
+        ({ auth }, call) => auth.roleGrantPermission({ name, perm }, call),
+        callOptions,
+      );
     },
-    async grant(user, role, bounds) {
-      await ask(({ auth }, call) => auth.userGrantRole({ user, role }, call), bounds);
+    async grant(user, role, callOptions) {
+      await callRpc(({ auth }, call) => auth.userGrantRole({ user, role }, call), callOptions);
     },
     close: () => connection.close(),
   };
@@ -86,30 +90,31 @@ export function openUserAdmin(url: string, options: ConnectionOptions): UserAdmi
  * 3.5 the call does not exist, so this tries to log in as an unknown user: etcd checks credentials
  * only if auth is enabled.
  */
-async function isEnabled(connection: Connection, bounds?: CallOptions): Promise<boolean> {
+async function isEnabled(connection: Connection, callOptions?: CallOptions): Promise<boolean> {
   try {
-    return (await connection.quorum(({ auth }, call) => auth.authStatus(call), bounds)).enabled;
-  } catch (problem) {
-    if (isEtcdAuthError(toEtcdFault(problem))) return true;
-    if (!textOf(problem).includes('unknown method')) throw problem;
+    return (await connection.quorum(({ auth }, call) => auth.authStatus(call), callOptions))
+      .enabled;
+  } catch (error) {
+    if (isEtcdAuthError(toEtcdFault(error))) return true;
+    if (!textOf(error).includes('unknown method')) throw error;
   }
-  const nobody = { name: 'e2d asks whether users are demanded', password: '-' };
+  const unknownUser = { name: 'e2d asks whether users are demanded', password: '-' };
   try {
-    await connection.quorum(({ auth }, call) => auth.authenticate(nobody, call), bounds);
+    await connection.quorum(({ auth }, call) => auth.authenticate(unknownUser, call), callOptions);
     return true;
-  } catch (problem) {
-    if (textOf(problem).includes('authentication is not enabled')) return false;
-    if (textOf(problem).includes('authentication failed')) return true;
-    throw problem;
+  } catch (error) {
+    if (textOf(error).includes('authentication is not enabled')) return false;
+    if (textOf(error).includes('authentication failed')) return true;
+    throw error;
   }
 }
 
 /** Resolves to null if etcd answers that the item does not exist. */
-async function orMissing<T>(asked: Promise<T>, missing: string): Promise<T | null> {
+async function nullIfNotFound<T>(pending: Promise<T>, missing: string): Promise<T | null> {
   try {
-    return await asked;
-  } catch (problem) {
-    if (problem instanceof EtcdFault && problem.message.includes(missing)) return null;
-    throw problem;
+    return await pending;
+  } catch (error) {
+    if (error instanceof EtcdFault && error.message.includes(missing)) return null;
+    throw error;
   }
 }

@@ -133,11 +133,11 @@ class PacketDecoding {
   }
 
   #inflate(body: Uint8Array): Uint8Array {
-    const allowance = this.#inflatedBytesLeft;
+    const budget = this.#inflatedBytesLeft;
     // A part that fails uses up the whole budget, because it may have cost that much.
     this.#inflatedBytesLeft = 0;
-    const inflated = inflate(new MsgpackReader(body, 1), allowance);
-    this.#inflatedBytesLeft = allowance - inflated.length;
+    const inflated = inflate(new MsgpackReader(body, 1), budget);
+    this.#inflatedBytesLeft = budget - inflated.length;
     return inflated;
   }
 

@@ -54,7 +54,7 @@ export class PushPullReader {
   readonly #nodes: PushPullNode[] = [];
   #header: { Nodes: number; UserStateLen: number; Join: boolean } | undefined;
   #nodesLeft = 0;
-  #senseless = 0;
+  #invalidRecords = 0;
   #offset: number;
 
   /** `offset` is that of the header, after the type byte. */
@@ -96,16 +96,16 @@ export class PushPullReader {
       this.#offset = reader.offset;
     } catch (error) {
       if (error instanceof WireError && error.neededBytes !== undefined) throw error;
-      this.#stepOver(input);
-      this.#senseless += 1;
-      if (this.#senseless > MAX_INVALID_RECORDS) {
+      this.#skipRecord(input);
+      this.#invalidRecords += 1;
+      if (this.#invalidRecords > MAX_INVALID_RECORDS) {
         throw new WireError('malformed', `more than ${MAX_INVALID_RECORDS} invalid records`);
       }
       if (this.problems.length < MAX_PROBLEMS) this.problems.push(problemOf(error));
     }
   }
 
-  #stepOver(input: Uint8Array): void {
+  #skipRecord(input: Uint8Array): void {
     const reader = new MsgpackReader(input, this.#offset);
     reader.skip();
     this.#offset = reader.offset;

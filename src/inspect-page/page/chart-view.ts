@@ -12,7 +12,7 @@ const legibleScale = 0.72;
 const smallestScale = 0.5;
 /** The scale that decides how much width a picture gets alongside others. */
 const partScale = 0.62;
-const following = 'follow';
+const followActive = 'follow';
 
 interface Picture {
   readonly name: string;
@@ -37,15 +37,15 @@ export class ChartView {
   static async load(described: ChartDescription): Promise<ChartView> {
     const view = new ChartView();
     view.#pictures = await Promise.all(described.pictures.map((picture) => view.#draw(picture)));
-    view.#offerPictures();
+    view.#fillPictureMenu();
     byId('pictures').replaceChildren(...view.#pictures.map(({ figure }) => figure));
     new ResizeObserver(() => view.#resize()).observe(byId('pictures'));
-    view.#choose();
+    view.#updateVisible();
     return view;
   }
 
   constructor() {
-    byId('picture').addEventListener('change', () => this.#choose());
+    byId('picture').addEventListener('change', () => this.#updateVisible());
     byId('smaller').addEventListener('click', () => this.#setZoom(this.#zoom / 1.25));
     byId('larger').addEventListener('click', () => this.#setZoom(this.#zoom * 1.25));
     byId('fit').addEventListener('click', () => this.#setZoom(1));
@@ -62,7 +62,7 @@ export class ChartView {
       const active = own.map((id) => splitCamelCase(shortId(id))).join(', ') || 'nothing';
       picture.svg.setAttribute('aria-label', `The ${picture.name} chart. Active: ${active}.`);
     }
-    this.#choose();
+    this.#updateVisible();
     const shownNames = ids.join();
     if (shownNames !== this.#scrolledTo) this.#scrollToActive();
     this.#scrolledTo = shownNames;
@@ -73,14 +73,14 @@ export class ChartView {
     const entered = after.filter((id) => !before.includes(id));
     for (const { arrows, states } of this.#pictures) {
       for (const arrow of arrowsTaken(arrows, before, after, event))
-        this.#light(arrow.group, 'taken', order);
+        this.#highlight(arrow.group, 'taken', order);
       for (const { id, box } of states) {
-        if (entered.includes(id)) this.#light(box, 'entered', order);
+        if (entered.includes(id)) this.#highlight(box, 'entered', order);
       }
     }
   }
 
-  #light(group: SVGGElement, name: 'taken' | 'entered', order: number): void {
+  #highlight(group: SVGGElement, name: 'taken' | 'entered', order: number): void {
     clearTimeout(this.#flashTimers.get(group));
     group.classList.remove(name);
     // Reading the size forces a layout, which lets the animation restart.
@@ -127,17 +127,17 @@ export class ChartView {
     };
   }
 
-  #offerPictures(): void {
+  #fillPictureMenu(): void {
     byId('picture').replaceChildren(
-      element('option', { value: following }, 'Active charts'),
+      element('option', { value: followActive }, 'Active charts'),
       ...this.#pictures.map(({ name }, index) => element('option', { value: index }, name)),
     );
   }
 
-  #choose(): void {
+  #updateVisible(): void {
     const { value } = byId('picture', HTMLSelectElement);
     const isShown = ({ isOverview, state }: Picture, index: number) =>
-      value === following ? isOverview || this.#active.has(state) : Number(value) === index;
+      value === followActive ? isOverview || this.#active.has(state) : Number(value) === index;
     const shown = this.#pictures.filter(isShown);
     for (const picture of this.#pictures) picture.figure.hidden = !shown.includes(picture);
     const changed =

@@ -1,6 +1,6 @@
 // The page of `e2d inspect --web`: one node live, its recent past, or recorded logs.
 
-import type { ChartDescription, PageReport, ReportEvent, TroubleEvent } from '../protocol.ts';
+import type { ChartDescription, LiveErrorEvent, PageReport, ReportEvent } from '../protocol.ts';
 import { ChartView } from './chart-view.ts';
 import { byId, element, fill } from './elements.ts';
 import { hideBundles, unpackBundles } from './open-bundle.ts';
@@ -10,18 +10,18 @@ import { BadLog, readLog, readText } from './read-log.ts';
 import { leavesOf, type StatesIn, shortId, statesInCharts } from './state-path.ts';
 import type { Step } from './step.ts';
 import { StepsList } from './steps-list.ts';
-import { takeFiles } from './take-files.ts';
+import { listenForFiles } from './take-files.ts';
 import { isEventful, Timeline } from './timeline.ts';
 import { type View, viewOfReport, viewOfStep, viewOfUnreachable } from './view.ts';
 import { dayOf, eventName, splitCamelCase, timeOfDay } from './words.ts';
 
-const everyNode = '';
+const allNodes = '';
 
 class Page {
   readonly #chartView: ChartView;
   readonly #panel: Panel;
   readonly #stepsList: StepsList;
-  readonly #idsIn: StatesIn;
+  readonly #stateIdsIn: StatesIn;
   readonly #hash: string;
   readonly #live = new Timeline();
   #logs: Timeline | null = null;
@@ -35,7 +35,7 @@ class Page {
   #announced = '';
 
   constructor(described: ChartDescription, chartView: ChartView) {
-    this.#idsIn = statesInCharts(described.statesByPublicId);
+    this.#stateIdsIn = statesInCharts(described.statesByPublicId);
     this.#hash = described.definitionHash;
     this.#panel = new Panel(described);
     this.#stepsList = new StepsList((nth) => this.#goTo(nth));
@@ -62,10 +62,10 @@ class Page {
     const source = new EventSource('/live');
     source.addEventListener('report', ({ data }: MessageEvent<string>) => {
       const { report }: ReportEvent = JSON.parse(data);
-      this.#takeReport(report);
+      this.#onReport(report);
     });
     source.addEventListener('trouble', ({ data }: MessageEvent<string>) => {
-      const { message, remedy }: TroubleEvent = JSON.parse(data);
+      const { message, remedy }: LiveErrorEvent = JSON.parse(data);
       this.#showError(message, remedy);
     });
     source.addEventListener('error', () =>
@@ -76,7 +76,7 @@ class Page {
     );
   }
 
-  #takeReport(report: PageReport): void {
+  #onReport(report: PageReport): void {
     const isFirst = this.#report === null;
     const added = this.#live.addReport(report);
     this.#report = report;
@@ -109,12 +109,12 @@ class Page {
   }
 
   get #chosenNode(): string {
-    return this.#logs === null ? everyNode : byId('node', HTMLSelectElement).value;
+    return this.#logs === null ? allNodes : byId('node', HTMLSelectElement).value;
   }
 
   #flash(step: Step, order = 0): void {
-    const before = this.#idsIn(step.from);
-    this.#chartView.flash(before, this.#idsIn(step.to), step.event, order);
+    const before = this.#stateIdsIn(step.from);
+    this.#chartView.flash(before, this.#stateIdsIn(step.to), step.event, order);
   }
 
   #render(): void {
@@ -123,10 +123,10 @@ class Page {
     const chosen = this.#chosenNode;
     const position = this.#index === null ? null : (this.#visible[this.#index] ?? -1);
     const isVisible = (step: Step) =>
-      (showAll || isEventful(step)) && (chosen === everyNode || step.node === chosen);
+      (showAll || isEventful(step)) && (chosen === allNodes || step.node === chosen);
     this.#visible = steps.flatMap((step, at) => (isVisible(step) ? [at] : []));
     if (position !== null) this.#index = this.#nearest(position);
-    this.#renderLine();
+    this.#renderSlider();
     this.#renderSteps();
     this.#renderSource();
     this.#renderView();
@@ -153,7 +153,7 @@ class Page {
     const at = this.#visible[this.#index ?? this.#visible.length - 1];
     if (at === undefined) return null;
     const step = this.#timeline.steps[at];
-    return step === undefined ? null : viewOfStep(this.#timeline, this.#idsIn, step.node, at);
+    return step === undefined ? null : viewOfStep(this.#timeline, this.#stateIdsIn, step.node, at);
   }
 
   #renderView(): void {
@@ -192,12 +192,12 @@ class Page {
     const nodes = this.#logs?.nodes ?? [];
     byId('node-field').hidden = nodes.length < 2;
     fill('node', nodes, () => [
-      element('option', { value: everyNode }, 'All nodes'),
+      element('option', { value: allNodes }, 'All nodes'),
       ...nodes.map((node) => element('option', { value: node }, node)),
     ]);
   }
 
-  #renderLine(): void {
+  #renderSlider(): void {
     const line = byId('line', HTMLInputElement);
     const last = Math.max(0, this.#visible.length - 1);
     const value = this.#index ?? last;
@@ -226,7 +226,7 @@ class Page {
   }
 
   #statesIn({ to }: Step): string {
-    const names = leavesOf(this.#idsIn(to)).map((id) => splitCamelCase(shortId(id)));
+    const names = leavesOf(this.#stateIdsIn(to)).map((id) => splitCamelCase(shortId(id)));
     return names.join(', ');
   }
 
@@ -267,7 +267,7 @@ class Page {
     byId('to-live').addEventListener('click', () => this.#backToLive());
     byId('every').addEventListener('change', () => this.#render());
     byId('node').addEventListener('change', () => this.#render());
-    takeFiles((files) => void this.#open(files));
+    listenForFiles((files) => void this.#open(files));
     document.addEventListener('keydown', (event) => {
       if (event.target !== document.body || event.altKey || event.ctrlKey || event.metaKey) return;
       if (event.key === 'ArrowLeft') this.#move(-1);

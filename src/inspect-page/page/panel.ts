@@ -202,9 +202,9 @@ export class Panel {
 
 /** Makes an element focusable while it overflows, so that the keyboard can scroll it. */
 function updateTabStop(target: Element): void {
-  const isCut =
+  const overflows =
     target.scrollWidth > target.clientWidth || target.scrollHeight > target.clientHeight + 1;
-  if (isCut) target.setAttribute('tabindex', '0');
+  if (overflows) target.setAttribute('tabindex', '0');
   else target.removeAttribute('tabindex');
 }
 

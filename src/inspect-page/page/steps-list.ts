@@ -92,7 +92,7 @@ export class StepsList {
   #notes({ from, to, effects, decision }: Step): readonly string[] {
     const plain = effects.filter(({ reason }) => !reason).map(({ id }) => id);
     return [
-      from === to ? null : this.#movement(from, to),
+      from === to ? null : this.#describeTransition(from, to),
       decision === null ? null : `${decision.rule}: ${decision.reason}`,
       ...effects.map(({ id, reason }) =>
         reason && reason.sentence !== decision?.reason
@@ -104,7 +104,7 @@ export class StepsList {
   }
 
   /** Names only the states that changed. */
-  #movement(from: string, to: string): string {
+  #describeTransition(from: string, to: string): string {
     const before = leavesOf(activeIds(supervisor, from));
     const after = leavesOf(activeIds(supervisor, to));
     const left = before.filter((id) => !after.includes(id));

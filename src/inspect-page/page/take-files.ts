@@ -2,7 +2,7 @@
 
 import { byId } from './elements.ts';
 
-export function takeFiles(onFiles: (files: readonly File[]) => void): void {
+export function listenForFiles(onFiles: (files: readonly File[]) => void): void {
   const chooser = byId('files', HTMLInputElement);
   chooser.addEventListener('change', () => {
     const files = [...(chooser.files ?? [])];

@@ -142,7 +142,7 @@ export function viewOfStep(
     node,
     atMs: step.wallMs,
     ids,
-    since: sinceIn(timeline, node, index, ids, statesIn),
+    since: entryTimesOf(timeline, node, index, ids, statesIn),
     path: report === null ? (loggedPath ?? undefined) : report.path,
     decision:
       timeline.findBack(node, index, (one) => one.decision) ??
@@ -210,7 +210,7 @@ function latestReason({ effects }: Step): DecisionView | null {
 }
 
 /** Finds when each active state was last entered, as far as the known steps show it. */
-function sinceIn(
+function entryTimesOf(
   timeline: Timeline,
   node: string,
   index: number,

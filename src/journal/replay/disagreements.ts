@@ -2,19 +2,19 @@ import type { MemberId } from '../../../machines/facts.ts';
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
 import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import { type Wish, wishOf } from '../../../machines/wishes.ts';
+import { type ShadowChange, shadowChangeOf } from '../../../machines/wishes.ts';
 import type { Entry } from '../entry.ts';
 import { type MemberChange, MemberChanges } from './member-changes.ts';
-import type { Instant } from './timeline.ts';
+import type { TimelineEntry } from './timeline.ts';
 
 /** The same action by both managers within this time counts as agreement. */
 const sameWithinMs = 5_000;
 
 /** When e2d finds etcd already running, it adopts it within this time of deciding to start. */
-const atOnceMs = 500;
+const adoptWithinMs = 500;
 
 /** A new member needs longer than this to catch up and be promoted. */
-const learnsForMs = 3_000;
+const minLearnerMs = 3_000;
 
 /** The outcome of an action that e2d in observe mode would have taken. */
 export type IntendedActionEnd =
@@ -45,7 +45,7 @@ export type Disagreement =
       readonly instead: string;
     };
 
-interface PendingAction extends Wish {
+interface PendingAction extends ShadowChange {
   readonly atMs: number;
   readonly because: string;
   readonly node: string;
@@ -63,7 +63,7 @@ interface Wait {
 }
 
 /** Effects that count as done as soon as any manager has started etcd. */
-const ofEtcd = ['launchEtcd', 'addLearner', 'replaceMember'];
+const etcdStartEffects = ['launchEtcd', 'addLearner', 'replaceMember'];
 
 /** Uses logs from observe mode to find where e2d and the other manager differ. */
 export class Disagreements {
@@ -82,26 +82,29 @@ export class Disagreements {
   alike = 0;
 
   /** Processes the next entry. `decision` is the decision after it, if known. */
-  take({ run, entry, wallMs }: Instant, decision: Decision | null): void {
+  take({ run, entry, wallMs }: TimelineEntry, decision: Decision | null): void {
     this.#lastMs = Math.max(this.#lastMs, wallMs);
     const { node, label } = run;
     for (const change of this.#members.take(label, entry.event, wallMs)) {
-      this.#judge(change, wallMs);
+      this.#checkMemberChange(change, wallMs);
     }
-    if (entry.event.type === 'xstate.done.actor.prepare') this.#prepared(node, entry, wallMs);
-    this.#finish(label, entry, wallMs);
+    if (entry.event.type === 'xstate.done.actor.prepare') this.#handlePrepared(node, entry, wallMs);
+    this.#handleFinished(label, entry, wallMs);
     // Ignore effects that start or stop only because the observing e2d is shutting down.
     if (!entry.state.startsWith('active')) return;
     for (const effect of entry.effects) {
-      if (effect.kind === 'stop') this.#leave(`${label} ${effect.id}`, wallMs);
+      if (effect.kind === 'stop') this.#handleCancelled(`${label} ${effect.id}`, wallMs);
       if (effect.kind !== 'start') continue;
-      const wish = wishOf(effect.src, effect.input, { node, nameOf: this.#members.nameOf });
-      if (wish === null) continue;
+      const action = shadowChangeOf(effect.src, effect.input, {
+        node,
+        nameOf: this.#members.nameOf,
+      });
+      if (action === null) continue;
       const because = reasonOf(effect)?.sentence ?? 'no reason was recorded';
-      const isOfEtcd = ofEtcd.includes(effect.src);
-      this.#inProgress.set(`${label} ${effect.id}`, wish.words);
-      if (this.#pending.has(wish.words)) continue;
-      this.#pending.set(wish.words, { ...wish, atMs: wallMs, because, node, isOfEtcd });
+      const isOfEtcd = etcdStartEffects.includes(effect.src);
+      this.#inProgress.set(`${label} ${effect.id}`, action.words);
+      if (this.#pending.has(action.words)) continue;
+      this.#pending.set(action.words, { ...action, atMs: wallMs, because, node, isOfEtcd });
     }
     this.#noteWait(node, entry, { decision, wallMs });
   }
@@ -115,18 +118,18 @@ export class Disagreements {
   }
 
   /** Handles a finished effect: either its result has come about, or it was abandoned. */
-  #finish(label: string, { event }: Entry, atMs: number): void {
+  #handleFinished(label: string, { event }: Entry, atMs: number): void {
     const { id = '', hasFailed } = actorEndOf(event.type) ?? {};
     const words = this.#inProgress.get(`${label} ${id}`);
     if (words === undefined) return;
     this.#inProgress.delete(`${label} ${id}`);
     const result = Object(hasFailed ? event['error'] : event['output']);
-    const fault = hasFailed ? result : result.fault;
-    if (result.kind === 'refused' || (fault !== undefined && fault.code === 'unavailable')) {
+    const error = hasFailed ? result : result.fault;
+    if (result.kind === 'refused' || (error !== undefined && error.code === 'unavailable')) {
       this.#pending.delete(words);
-    } else if (fault !== undefined) {
+    } else if (error !== undefined) {
       const why =
-        fault.code === 'E2D_DATA_CHANGED' ? 'the data directory had changed' : fault.message;
+        error.code === 'E2D_DATA_CHANGED' ? 'the data directory had changed' : error.message;
       this.#close(words, { kind: 'lapsed', why: String(why), atMs });
     } else if (typeof result.spared === 'string') {
       this.#close(words, { kind: 'lapsed', why: result.spared, atMs });
@@ -136,7 +139,7 @@ export class Disagreements {
   }
 
   /** Handles an effect that the statechart cancelled before it finished. */
-  #leave(effect: string, atMs: number): void {
+  #handleCancelled(effect: string, atMs: number): void {
     const words = this.#inProgress.get(effect);
     this.#inProgress.delete(effect);
     if (words === undefined) return;
@@ -144,10 +147,10 @@ export class Disagreements {
   }
 
   #close(words: string, end: IntendedActionEnd & { readonly atMs: number }): void {
-    const wish = this.#pending.get(words);
-    if (wish === undefined) return;
+    const action = this.#pending.get(words);
+    if (action === undefined) return;
     this.#pending.delete(words);
-    const { atMs, because, removes } = wish;
+    const { atMs, because, removes } = action;
     if (end.kind === 'late' && removes !== null) this.#removedAsIntended.add(removes);
     if (end.atMs - atMs > sameWithinMs) {
       this.#found.push({ kind: 'wish', atMs, words, because, end });
@@ -157,16 +160,17 @@ export class Disagreements {
   }
 
   /** Handles a restart of the observing e2d, which may find an etcd that was not running before. */
-  #prepared(node: string, { event }: Entry, atMs: number): void {
-    const runs = (Object(event['output']).adoptedPid ?? null) !== null;
-    if (!runs) return;
-    for (const wish of [...this.#pending.values()]) {
-      if (wish.node === node && wish.isOfEtcd) this.#close(wish.words, { kind: 'late', atMs });
+  #handlePrepared(node: string, { event }: Entry, atMs: number): void {
+    const isEtcdRunning = (Object(event['output']).adoptedPid ?? null) !== null;
+    if (!isEtcdRunning) return;
+    for (const action of [...this.#pending.values()]) {
+      if (action.node === node && action.isOfEtcd)
+        this.#close(action.words, { kind: 'late', atMs });
     }
     this.#recordNeedlessWait(node, atMs);
   }
 
-  #judge({ kind, member, hadAnswered, unseenMs }: MemberChange, atMs: number): void {
+  #checkMemberChange({ kind, member, hadAnswered, unseenMs }: MemberChange, atMs: number): void {
     const name = this.#members.nameOf(member.id);
     if (kind === 'removed') {
       const isIntended = [...this.#pending.values()].some(({ removes }) => removes === member.id);
@@ -179,7 +183,7 @@ export class Disagreements {
         words,
         instead: 'e2d had no reason to remove it yet',
       });
-    } else if (!member.learner && (member.name === '' || unseenMs <= learnsForMs)) {
+    } else if (!member.learner && (member.name === '' || unseenMs <= minLearnerMs)) {
       // After a longer gap between checks, the member may have been a learner in between.
       const words = `added member ${name} directly as a voter`;
       const instead =
@@ -212,7 +216,7 @@ export class Disagreements {
   #recordNeedlessWait(node: string, atMs: number): void {
     const wait = this.#waits.get(node);
     this.#waits.delete(node);
-    if (wait === undefined || atMs - (wait.endedMs ?? atMs) > atOnceMs) return;
+    if (wait === undefined || atMs - (wait.endedMs ?? atMs) > adoptWithinMs) return;
     const { sinceMs, reason, seenMs = atMs } = wait;
     if (seenMs - sinceMs <= sameWithinMs) return;
     const instead = `e2d would have kept waiting: ${reason}`;

@@ -23,8 +23,8 @@ export function eventName({ type }: RecordedEvent): string {
 
 /** Describes an event and its payload in a sentence. */
 export function describeEvent(event: RecordedEvent): string {
-  const words = sentences[event.type];
-  if (words !== undefined) return words(event);
+  const describe = describers[event.type];
+  if (describe !== undefined) return describe(event);
   const [, kind, rest = ''] =
     /^(?:xstate\.)?(done\.actor|error\.actor|timer)\.(.*)$/.exec(event.type) ?? [];
   switch (kind) {
@@ -39,46 +39,46 @@ export function describeEvent(event: RecordedEvent): string {
   }
 }
 
-const sentences: Readonly<Record<string, (event: RecordedEvent) => string>> = {
+const describers: Readonly<Record<string, (event: RecordedEvent) => string>> = {
   'xstate.init': () => 'e2d started.',
   'gossip.changed': ({ peers, undiscovered }) =>
     [`Gossip shows ${peersText(peers)}.`, ...listOf(undiscovered)].join(' '),
   'cluster.surveyed': ({ answer }) => {
-    if (at(answer, 'kind') === 'answers') {
+    if (fieldOf(answer, 'kind') === 'answers') {
       return (
-        `Found cluster ${at(answer, 'clusterId')} with ${count(at(answer, 'members'))} ` +
+        `Found cluster ${fieldOf(answer, 'clusterId')} with ${count(fieldOf(answer, 'members'))} ` +
         'members.'
       );
     }
-    return at(answer, 'kind') === 'several' || at(answer, 'candidate') !== undefined
+    return fieldOf(answer, 'kind') === 'several' || fieldOf(answer, 'candidate') !== undefined
       ? 'Could not determine which cluster this node belongs to.'
       : 'Found no running cluster.';
   },
   'host.surveyed': ({ survey }) => {
-    const data = at(survey, 'data');
-    const problem = at(data, 'problem');
+    const data = fieldOf(survey, 'data');
+    const problem = fieldOf(data, 'problem');
     return (
       'Checked the data directory: ' +
-      `${at(data, 'kind')}${problem === undefined ? '' : ` (${problem})`}.`
+      `${fieldOf(data, 'kind')}${problem === undefined ? '' : ` (${problem})`}.`
     );
   },
   'etcd.probed': ({ probe }) => {
-    const read = at(probe, 'linearizable');
+    const read = fieldOf(probe, 'linearizable');
     return read === 'ok'
       ? 'Probed the local etcd. It serves linearizable reads.'
       : `Probed the local etcd. A linearizable read failed${errorText(read)}.`;
   },
   'members.observed': ({ observation }) => {
-    const answering = Object.keys(Object(at(observation, 'statuses'))).length;
+    const responding = Object.keys(Object(fieldOf(observation, 'statuses'))).length;
     return (
-      `${answering} of ${count(at(observation, 'members'))} members responded to the ` +
+      `${responding} of ${count(fieldOf(observation, 'members'))} members responded to the ` +
       'health check.'
     );
   },
   'members.unlisted': ({ statuses, fault }) =>
     `Could not list the members${errorText(fault)}. Of the previously known members, ` +
     `${Object.keys(Object(statuses)).length} responded.`,
-  'etcd.exited': ({ reason }) => `etcd exited: ${at(reason, 'sentence')}.`,
+  'etcd.exited': ({ reason }) => `etcd exited: ${fieldOf(reason, 'sentence')}.`,
   'loop.delayed': ({ delayMs }) =>
     `e2d's event loop was blocked for ${Math.round(Number(delayMs))} ms.`,
   'operator.stop.requested': () => 'The operator asked e2d to stop.',
@@ -87,30 +87,30 @@ const sentences: Readonly<Record<string, (event: RecordedEvent) => string>> = {
 
 function peersText(peers: unknown): string {
   if (!Array.isArray(peers) || peers.length === 0) return 'no peers';
-  return peers.map((peer) => `${at(peer, 'name')} ${at(peer, 'liveness')}`).join(', ');
+  return peers.map((peer) => `${fieldOf(peer, 'name')} ${fieldOf(peer, 'liveness')}`).join(', ');
 }
 
 function outcomeText(output: unknown): string {
-  const kind = at(output, 'kind');
+  const kind = fieldOf(output, 'kind');
   switch (kind) {
     case 'refused':
       return (
-        ` and was refused by rule ${at(at(output, 'refusal'), 'rule')}: ` +
-        `${at(at(output, 'refusal'), 'sentence')}`
+        ` and was refused by rule ${fieldOf(fieldOf(output, 'refusal'), 'rule')}: ` +
+        `${fieldOf(fieldOf(output, 'refusal'), 'sentence')}`
       );
     case 'busy':
-      return `: ${at(output, 'holder')} holds the lock`;
+      return `: ${fieldOf(output, 'holder')} holds the lock`;
     case 'failed':
-      return ` with an error${errorText(at(output, 'fault'))}`;
+      return ` with an error${errorText(fieldOf(output, 'fault'))}`;
     case 'done':
-      return ` successfully for member ${at(output, 'memberId')}`;
+      return ` successfully for member ${fieldOf(output, 'memberId')}`;
     default:
       return '';
   }
 }
 
 function errorText(fault: unknown): string {
-  const message = at(fault, 'message');
+  const message = fieldOf(fault, 'message');
   return message === undefined ? '' : `: ${message}`;
 }
 
@@ -123,6 +123,6 @@ function listOf(list: unknown): readonly unknown[] {
 }
 
 /** Returns a field of a value that came from a file; undefined when there is none. */
-function at(value: unknown, key: string): unknown {
+function fieldOf(value: unknown, key: string): unknown {
   return isObject(value) ? value[key] : undefined;
 }

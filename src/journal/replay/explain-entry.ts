@@ -1,7 +1,7 @@
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { Entry } from '../entry.ts';
-import type { Folded } from './run-fold.ts';
+import type { ReplayedStep } from './run-fold.ts';
 import { isPlainObject, sameJson } from './same-json.ts';
 
 /** Everything that the log and the statechart say about a node's state at one entry. */
@@ -34,7 +34,7 @@ export class Explainer {
   #state = { text: '', seq: 0 };
   #decision: { readonly value: Decision | null; readonly seq: number } = { value: null, seq: 0 };
 
-  note({ entry, snapshot }: Folded): void {
+  note({ entry, snapshot }: ReplayedStep): void {
     const text = statePath(snapshot.value);
     if (text !== this.#state.text) this.#state = { text, seq: entry.seq };
     const { decision } = snapshot.context;
@@ -44,7 +44,7 @@ export class Explainer {
   }
 
   /** Explains the last entry passed to `note`. */
-  explain({ entry, before, snapshot }: Folded): Explanation {
+  explain({ entry, before, snapshot }: ReplayedStep): Explanation {
     return {
       seq: entry.seq,
       atMs: entry.atMs,
@@ -79,21 +79,21 @@ function contextChanges(before: object, after: object): readonly ContextChange[]
 function changesIn(name: string, before: unknown, after: unknown): readonly ContextChange[] {
   if (sameJson(before, after)) return [];
   if (!isPlainObject(before) || !isPlainObject(after)) {
-    return [{ name, before: short(before), after: short(after) }];
+    return [{ name, before: shortJson(before), after: shortJson(after) }];
   }
   const keys = new Set([...Object.keys(before), ...Object.keys(after)]);
   return [...keys]
     .filter((key) => !sameJson(before[key], after[key]))
     .map((key) => ({
       name: `${name}.${key}`,
-      before: short(before[key]),
-      after: short(after[key]),
+      before: shortJson(before[key]),
+      after: shortJson(after[key]),
     }));
 }
 
-const longest = 120;
+const maxLength = 120;
 
-function short(value: unknown): string {
+function shortJson(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing';
-  return text.length <= longest ? text : `${text.slice(0, longest - 1)}…`;
+  return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`;
 }

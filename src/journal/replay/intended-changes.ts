@@ -1,10 +1,10 @@
-import { ofDecision } from '../../../machines/runtime/effect-input.ts';
+import { reasonFromDecision } from '../../../machines/runtime/effect-input.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { timerEvent } from '../../../machines/runtime/timers.ts';
 import type { Entry } from '../entry.ts';
 import type { NewField } from './allowances.ts';
-import type { Folded } from './run-fold.ts';
+import type { ReplayedStep } from './run-fold.ts';
 
 type Outcome = Pick<Step, 'snapshot' | 'effects'>;
 
@@ -20,7 +20,7 @@ export interface IntendedChange {
    * Returns the step as the earlier release took it, or null if this change does not apply. The
    * result is compared with the log like any other step, and the replay continues from it.
    */
-  readonly undo: (step: Folded) => Outcome | null;
+  readonly undo: (step: ReplayedStep) => Outcome | null;
 }
 
 /** Keep each entry as narrow as possible: whatever it accepts is not reported as a divergence. */
@@ -96,7 +96,7 @@ export const intendedChanges: readonly IntendedChange[] = [
     undo: (step) => {
       const launch = started(step, 'launchEtcd');
       if (launch === null || reasonOf(launch)?.rule !== 'S14') return null;
-      const input = { ...Object(launch.input), ...ofDecision(step.snapshot.context) };
+      const input = { ...Object(launch.input), ...reasonFromDecision(step.snapshot.context) };
       return {
         ...step,
         effects: step.effects.map((one) => (one === launch ? { ...launch, input } : one)),
@@ -117,7 +117,7 @@ function started({ effects }: { readonly effects: readonly Effect[] }, id: strin
 }
 
 /** Completes an effect that the earlier release did not request, as if it had nothing to do. */
-function skip(step: Folded, id: string, output: unknown): Outcome | null {
+function skip(step: ReplayedStep, id: string, output: unknown): Outcome | null {
   if (started(step, id) === null || started(step.entry, id) !== null) return null;
   const next = nextStep(step.snapshot, { type: `xstate.done.actor.${id}`, output, actorId: id });
   return { ...next, effects: [...step.effects, ...next.effects].filter((one) => one.id !== id) };

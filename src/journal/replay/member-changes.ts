@@ -12,7 +12,7 @@ export interface MemberChange {
   readonly unseenMs: number;
 }
 
-interface Look {
+interface TimedObservation {
   readonly observation: MembersObservation;
   readonly atMs: number;
 }
@@ -23,8 +23,8 @@ interface Look {
  */
 export class MemberChanges {
   readonly #names = new Map<MemberId, string>();
-  readonly #looks = new Map<string, Look>();
-  readonly #gone = new Set<MemberId>();
+  readonly #lastObservations = new Map<string, TimedObservation>();
+  readonly #removed = new Set<MemberId>();
 
   readonly nameOf = (id: MemberId): string => this.#names.get(id) ?? id;
 
@@ -32,8 +32,8 @@ export class MemberChanges {
   take(node: string, event: AnyEventObject, atMs: number): readonly MemberChange[] {
     if (event.type !== 'members.observed') return [];
     const observation = event['observation'] as MembersObservation;
-    const look = this.#looks.get(node);
-    this.#looks.set(node, { observation, atMs });
+    const previous = this.#lastObservations.get(node);
+    this.#lastObservations.set(node, { observation, atMs });
     const { members, statuses } = observation;
     const added = members.filter(({ id }) => !this.#names.has(id));
     for (const member of members) {
@@ -41,12 +41,13 @@ export class MemberChanges {
         this.#names.set(member.id, memberName(member));
       }
     }
-    if (look === undefined) return [];
-    const { observation: before } = look;
-    const unseenMs = atMs - look.atMs;
-    const isLeft = ({ id }: Member) => !members.some((one) => one.id === id) && !this.#gone.has(id);
-    const removed = before.members.filter(isLeft);
-    for (const { id } of removed) this.#gone.add(id);
+    if (previous === undefined) return [];
+    const { observation: before } = previous;
+    const unseenMs = atMs - previous.atMs;
+    const isRemoved = ({ id }: Member) =>
+      !members.some((one) => one.id === id) && !this.#removed.has(id);
+    const removed = before.members.filter(isRemoved);
+    for (const { id } of removed) this.#removed.add(id);
     return [
       ...removed.map((member) => {
         const hadAnswered = before.statuses[member.id] !== undefined;

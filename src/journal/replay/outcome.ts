@@ -18,7 +18,7 @@ export function outcomeOf({ snapshot, effects }: Pick<Step, 'snapshot' | 'effect
  * Checks whether two outcomes have the same state, decision and effects. Messages, timeouts and the
  * settings passed to an effect are ignored, because they vary with the configuration.
  */
-export function areAlike(a: Outcome, b: Outcome): boolean {
+export function isSameOutcome(a: Outcome, b: Outcome): boolean {
   if (a.state !== b.state || a.effects.length !== b.effects.length) return false;
   return (
     decisionKey(a.decision) === decisionKey(b.decision) &&
@@ -29,16 +29,16 @@ export function areAlike(a: Outcome, b: Outcome): boolean {
 function decisionKey(decision: Decision | null): string {
   if (decision === null) return '';
   const { kind, rule } = decision;
-  const way = kind === 'act' ? `${decision.path} ${decision.moveAside ?? ''}` : '';
-  return `${kind} ${rule} ${way}`;
+  const action = kind === 'act' ? `${decision.path} ${decision.moveAside ?? ''}` : '';
+  return `${kind} ${rule} ${action}`;
 }
 
-const ofSettings = new Set(['policy', 'requiredSize', 'graceMs', 'sentence']);
+const settingsFields = new Set(['policy', 'requiredSize', 'graceMs', 'sentence']);
 
 function effectKey(effect: StepEffect | undefined): string {
   if (effect?.kind !== 'start') return `${effect?.kind} ${effect?.id}`;
   const input = JSON.stringify(effect.input, (key, value) =>
-    ofSettings.has(key) ? undefined : value,
+    settingsFields.has(key) ? undefined : value,
   );
   return `start ${effect.id} ${effect.src} ${input}`;
 }

@@ -29,18 +29,18 @@ export class RemovalCap {
     if (!isReplacement && event.type !== 'xstate.done.actor.remove') return null;
     const cap = context.settings.policy.maxRemovalsPerHour;
     const { kind, memberId, refusal } = Object(event['output']);
-    const members = isReplacement ? answeredMembers(context) : (context.observation?.members ?? []);
+    const members = isReplacement ? surveyedMembers(context) : (context.observation?.members ?? []);
     // A replacement removes the member at our own address, and reports the one that it added.
     const removed = isReplacement
       ? memberAt(members, context.settings.peerUrl)
       : members.find(({ id }) => id === memberId);
     const isVoter = removed?.learner === false;
     if (kind === 'done' && isVoter) {
-      const lately = this.#doneAtMs.filter((doneAtMs) => atMs - doneAtMs < hourMs);
-      this.#doneAtMs = [...lately, atMs];
-      if (lately.length < cap) return null;
+      const recent = this.#doneAtMs.filter((doneAtMs) => atMs - doneAtMs < hourMs);
+      this.#doneAtMs = [...recent, atMs];
+      if (recent.length < cap) return null;
       const sentence =
-        `${lately.length} members were removed in the last hour, and the limit ` + `is ${cap}`;
+        `${recent.length} members were removed in the last hour, and the limit ` + `is ${cap}`;
       return {
         outcome: { kind: 'refused', refusal: { rule: 'S14', sentence } },
         because: `the removal of ${removed.id} would have been refused (S14): ${sentence}`,
@@ -55,6 +55,6 @@ export class RemovalCap {
   }
 }
 
-function answeredMembers({ answer }: NodeContext): readonly Member[] {
+function surveyedMembers({ answer }: NodeContext): readonly Member[] {
   return answer.kind === 'answers' ? answer.members : [];
 }

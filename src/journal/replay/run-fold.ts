@@ -5,7 +5,7 @@ import type { Entry, Header } from '../entry.ts';
 import { isContext } from './settings-shape.ts';
 
 /** A replayed entry, with the charts before and after it. */
-export interface Folded extends Step {
+export interface ReplayedStep extends Step {
   readonly entry: Entry;
   /** Null before the first entry of a run. */
   readonly before: NodeSnapshot | null;

@@ -8,7 +8,7 @@ import { allowancesFor, type NewField } from './allowances.ts';
 import { compareEffects } from './compare-effects.ts';
 import type { Divergence, EffectDifference } from './divergence.ts';
 import { type IntendedChange, intendedChanges } from './intended-changes.ts';
-import { type Folded, restoreCheckpoint } from './run-fold.ts';
+import { type ReplayedStep, restoreCheckpoint } from './run-fold.ts';
 import { isSettings } from './settings-shape.ts';
 
 /** An intended change that explains a difference from the log. */
@@ -30,14 +30,14 @@ export class RunReplay {
   #running = new Set<string>();
   /** The number of the last entry, or 0 before the first. */
   #seq = 0;
-  #same = 0;
+  #matchCount = 0;
   #isComparable = true;
   #notCompared: string | null = null;
   #divergence: Divergence | null = null;
 
   /** The number of entries that were compared without a divergence. */
   get same(): number {
-    return this.#same;
+    return this.#matchCount;
   }
 
   get divergence(): Divergence | null {
@@ -57,18 +57,22 @@ export class RunReplay {
    * Replays the next entry. Without `compare`, a difference is not reported.
    * @returns null if the replay has diverged, or if the entry cannot be compared.
    */
-  take(header: Header, entry: Entry, { compare }: { readonly compare: boolean }): Folded | null {
+  take(
+    header: Header,
+    entry: Entry,
+    { compare }: { readonly compare: boolean },
+  ): ReplayedStep | null {
     if (this.#divergence !== null) return null;
     if (header !== this.#header) this.#beginSegment(header);
     if (entry.seq !== this.#seq + 1) return this.#fail(entry, orderProblem(entry.seq, this.#seq));
     this.#seq = entry.seq;
-    const folded = this.#isComparable ? this.#replay(header, entry, compare) : null;
-    if (!compare) return folded;
+    const replayed = this.#isComparable ? this.#replay(header, entry, compare) : null;
+    if (!compare) return replayed;
     if (entry.tampered !== undefined) {
       return this.#fail(entry, `the log was changed after it was recorded: ${entry.tampered}`);
     }
-    if (folded !== null) this.#same += 1;
-    return folded;
+    if (replayed !== null) this.#matchCount += 1;
+    return replayed;
   }
 
   /**
@@ -103,14 +107,14 @@ export class RunReplay {
     this.#notCompared ??= reason;
   }
 
-  #replay(header: Header, entry: Entry, compare: boolean): Folded | null {
+  #replay(header: Header, entry: Entry, compare: boolean): ReplayedStep | null {
     const finished = actorEndOf(entry.event.type)?.id;
     if (finished !== undefined) this.#running.delete(finished);
     try {
       const step = { ...this.#step(header, entry), entry, before: this.#snapshot };
       const difference = this.#difference(step);
-      const folded = difference === null ? step : this.#undoIntendedChange(header, step);
-      if (folded === null && compare) {
+      const replayed = difference === null ? step : this.#undoIntendedChange(header, step);
+      if (replayed === null && compare) {
         this.#divergence = divergenceAt(step, difference);
         return null;
       }
@@ -118,8 +122,8 @@ export class RunReplay {
         if (kind === 'start') this.#running.add(id);
         if (kind === 'stop') this.#running.delete(id);
       }
-      this.#snapshot = (folded ?? step).snapshot;
-      return folded ?? step;
+      this.#snapshot = (replayed ?? step).snapshot;
+      return replayed ?? step;
     } catch (error) {
       return this.#fail(entry, `the charts cannot process the event (${textOf(error)})`);
     }
@@ -133,7 +137,7 @@ export class RunReplay {
   }
 
   #difference(
-    { entry, effects, snapshot }: Folded,
+    { entry, effects, snapshot }: ReplayedStep,
     newFields: readonly NewField[] = [],
   ): EffectDifference | null {
     // When the node has ended, the driver cancels everything, whether the step lists it or not.
@@ -143,7 +147,7 @@ export class RunReplay {
   }
 
   /** Returns the step without the intended change that explains its difference, if one does. */
-  #undoIntendedChange({ decisionRevision = 0 }: Header, step: Folded): Folded | null {
+  #undoIntendedChange({ decisionRevision = 0 }: Header, step: ReplayedStep): ReplayedStep | null {
     for (const { id, revision, reason, newFields, undo } of intendedChanges) {
       const undone = revision > decisionRevision ? undo(step) : null;
       if (undone === null || this.#difference({ ...step, ...undone }, newFields) !== null) continue;
@@ -166,7 +170,10 @@ function isTooOld({ version, commit }: Header): boolean {
   return version === 1 && commit === undefined;
 }
 
-function divergenceAt({ entry, snapshot }: Folded, effect: EffectDifference | null): Divergence {
+function divergenceAt(
+  { entry, snapshot }: ReplayedStep,
+  effect: EffectDifference | null,
+): Divergence {
   const { seq, atMs, state: expectedState } = entry;
   const actualState = statePath(snapshot.value);
   const differs: Divergence['differs'] =

@@ -13,7 +13,7 @@ export interface NamedRun {
 }
 
 /** One entry and its position on the timeline. */
-export interface Instant {
+export interface TimelineEntry {
   readonly run: NamedRun;
   readonly header: Header;
   readonly entry: Entry;
@@ -29,11 +29,11 @@ export interface Timeline {
   /** The wall time of the earliest entry, or null if there is none. */
   readonly beginsAtMs: number | null;
   /** Can be iterated only once. */
-  readonly instants: AsyncIterable<Instant>;
+  readonly instants: AsyncIterable<TimelineEntry>;
 }
 
 /** How many entries are searched for the node's name. The second one usually has it. */
-const nameWithin = 20;
+const nameSearchEntries = 20;
 
 const finalStates = ['stopped', 'failed'];
 
@@ -43,19 +43,19 @@ const finalStates = ['stopped', 'failed'];
  */
 export async function mergeRuns(logs: readonly RunLog[]): Promise<Timeline> {
   const cursors = await Promise.all(logs.map((log) => RunCursor.open(log)));
-  const begun = cursors.filter((one) => one.head !== null).sort(byHead);
-  for (const run of begun) {
-    const same = begun.filter(({ node }) => node === run.node);
+  const started = cursors.filter((one) => one.head !== null).sort(byHead);
+  for (const run of started) {
+    const same = started.filter(({ node }) => node === run.node);
     run.label = same.length === 1 ? run.node : `${run.node}#${same.indexOf(run) + 1}`;
   }
   return {
-    runs: begun.map((cursor) => cursor.named()),
-    beginsAtMs: begun[0]?.head?.wallMs ?? null,
-    instants: merged(begun),
+    runs: started.map((cursor) => cursor.named()),
+    beginsAtMs: started[0]?.head?.wallMs ?? null,
+    instants: merged(started),
   };
 }
 
-async function* merged(cursors: readonly RunCursor[]): AsyncGenerator<Instant> {
+async function* merged(cursors: readonly RunCursor[]): AsyncGenerator<TimelineEntry> {
   const open = [...cursors];
   while (open.length > 0) {
     let [earliest] = open;
@@ -81,7 +81,7 @@ async function* merged(cursors: readonly RunCursor[]): AsyncGenerator<Instant> {
   }
 }
 
-type Unnamed = Omit<Instant, 'run'>;
+type UnlabelledEntry = Omit<TimelineEntry, 'run'>;
 
 function byHead(a: RunCursor, b: RunCursor): number {
   return (a.head?.wallMs ?? 0) - (b.head?.wallMs ?? 0);
@@ -89,13 +89,13 @@ function byHead(a: RunCursor, b: RunCursor): number {
 
 /** The position up to which one run has been read. */
 class RunCursor {
-  readonly #instants: AsyncIterator<Unnamed>;
+  readonly #instants: AsyncIterator<UnlabelledEntry>;
   /** Entries that were read ahead to find the name. */
-  readonly #ahead: Unnamed[] = [];
+  readonly #ahead: UnlabelledEntry[] = [];
   #named: NamedRun | null = null;
   label = '';
   node = '';
-  head: Unnamed | null = null;
+  head: UnlabelledEntry | null = null;
 
   private constructor(log: RunLog) {
     this.#instants = instantsOf(log);
@@ -117,14 +117,14 @@ class RunCursor {
     this.head = this.#ahead.shift() ?? (await this.#pull());
   }
 
-  async #pull(): Promise<Unnamed | null> {
+  async #pull(): Promise<UnlabelledEntry | null> {
     const result = await this.#instants.next();
     return result.done === true ? null : result.value;
   }
 
   async #findName(): Promise<string> {
     let run = '';
-    for (let count = 0; count < nameWithin; count += 1) {
+    for (let count = 0; count < nameSearchEntries; count += 1) {
       const instant = await this.#pull();
       if (instant === null) break;
       this.#ahead.push(instant);
@@ -136,7 +136,7 @@ class RunCursor {
   }
 }
 
-async function* instantsOf(log: RunLog): AsyncGenerator<Unnamed> {
+async function* instantsOf(log: RunLog): AsyncGenerator<UnlabelledEntry> {
   let header: Header | null = null;
   let offsetMs = 0;
   for await (const line of log.lines()) {
@@ -150,7 +150,7 @@ async function* instantsOf(log: RunLog): AsyncGenerator<Unnamed> {
 }
 
 /** Returns the node's name from this entry or its segment's header, or null if neither has it. */
-function nameIn({ header, entry }: Unnamed): string | null {
+function nameIn({ header, entry }: UnlabelledEntry): string | null {
   const { node, checkpoint } = header;
   if (node !== null) return node;
   const isPrepared = entry.event.type === 'xstate.done.actor.prepare';

@@ -3,9 +3,9 @@ import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { timerNameOf } from '../../../machines/runtime/timers.ts';
 import type { Entry, Header } from '../entry.ts';
-import { areAlike, type Outcome, outcomeOf } from './outcome.ts';
+import { isSameOutcome, type Outcome, outcomeOf } from './outcome.ts';
 import { RemovalCap } from './removal-cap.ts';
-import { type Folded, restoreCheckpoint } from './run-fold.ts';
+import { type ReplayedStep, restoreCheckpoint } from './run-fold.ts';
 import { isSettings } from './settings-shape.ts';
 
 /** The first point at which a node would have acted differently. */
@@ -48,10 +48,10 @@ export class WhatIf {
   }
 
   /** Processes the next replayed entry. Returns the difference that the settings make, or null. */
-  take(header: Header, folded: Folded): OutcomeDifference | null {
+  take(header: Header, replayed: ReplayedStep): OutcomeDifference | null {
     if (header !== this.#header) this.#begin(header);
-    this.#seq = folded.entry.seq;
-    return this.#fireTimers(folded) ?? this.#follow(folded);
+    this.#seq = replayed.entry.seq;
+    return this.#fireTimers(replayed) ?? this.#compareStep(replayed);
   }
 
   #begin(header: Header): void {
@@ -67,7 +67,7 @@ export class WhatIf {
     this.#snapshot = restoreCheckpoint({ ...this.#resize(checkpoint), context });
   }
 
-  #fireTimers({ entry, before }: Folded): OutcomeDifference | null {
+  #fireTimers({ entry, before }: ReplayedStep): OutcomeDifference | null {
     for (const [id, timer] of this.#timers) {
       const isDue = !timer.hasFired && timer.dueMs <= entry.atMs;
       if (!isDue || this.#snapshot === null || before === null) continue;
@@ -75,7 +75,7 @@ export class WhatIf {
       const step = nextStep(this.#snapshot, timer.event);
       const recorded = outcomeOf({ snapshot: before, effects: [] });
       const instead = outcomeOf(step);
-      if (!areAlike(recorded, instead)) {
+      if (!isSameOutcome(recorded, instead)) {
         const because = `the timer ${id} would already have fired`;
         const { seq } = entry;
         return { seq, atMs: timer.dueMs, event: timer.event, because, recorded, instead };
@@ -85,19 +85,21 @@ export class WhatIf {
     return null;
   }
 
-  #follow(folded: Folded): OutcomeDifference | null {
-    const { entry } = folded;
-    const recorded = outcomeOf(folded);
+  #compareStep(replayed: ReplayedStep): OutcomeDifference | null {
+    const { entry } = replayed;
+    const recorded = outcomeOf(replayed);
     const differing = (instead: Outcome, because: string | null): OutcomeDifference | null => {
       const { seq, atMs, event } = entry;
-      return areAlike(recorded, instead) ? null : { seq, atMs, event, because, recorded, instead };
+      return isSameOutcome(recorded, instead)
+        ? null
+        : { seq, atMs, event, because, recorded, instead };
     };
     const before = this.#snapshot;
     const timer = timerNameOf(entry.event.type);
     if (before !== null && timer !== null && this.#timers.has(timer)) {
       // This timer has a changed duration, so `#fireTimers` fires it instead.
-      const stays = outcomeOf({ snapshot: before, effects: [] });
-      return differing(stays, `the timer ${timer} would have fired at a different time`);
+      const unchanged = outcomeOf({ snapshot: before, effects: [] });
+      return differing(unchanged, `the timer ${timer} would have fired at a different time`);
     }
     const recordedCap = this.#settings?.policy.maxRemovalsPerHour ?? 0;
     const other = before === null ? null : this.#cap.judge(entry, before, recordedCap);
@@ -106,7 +108,7 @@ export class WhatIf {
     );
     const step = this.#step(event);
     if (step === null) return null;
-    this.#takeTimers(folded, step);
+    this.#trackTimers(replayed, step);
     this.#snapshot = step.snapshot;
     return differing(outcomeOf(step), other?.because ?? null);
   }
@@ -124,7 +126,7 @@ export class WhatIf {
       : (resized(value, { from, to }) as T);
   }
 
-  #takeTimers({ entry, effects }: Folded, step: Step): void {
+  #trackTimers({ entry, effects }: ReplayedStep, step: Step): void {
     for (const effect of step.effects) {
       if (effect.kind === 'cancel') this.#timers.delete(effect.id);
       if (effect.kind !== 'schedule') continue;

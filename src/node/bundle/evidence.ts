@@ -1,19 +1,19 @@
 import { systemClock } from '../../clock/clock.ts';
-import { withoutValuesOf } from '../../config/redact.ts';
+import { flagValueRedactor } from '../../config/redact.ts';
 import { EtcdLog } from '../../etcd/process/etcd-log.ts';
 import { type RedactedLine, redactLog } from '../../etcd/process/redact-log.ts';
-import { systemFailure } from '../../journal/system-failure.ts';
+import { describeSystemError } from '../../journal/system-failure.ts';
 import { listSegments, readTail } from './state-files.ts';
 
 /** What a node's state directory contributes to an incident bundle. */
-export interface Evidence {
+export interface BundleContent {
   /** The names of the event log segments, newest first. */
   readonly segments: readonly string[];
   readonly etcdLog: readonly RedactedLine[];
   readonly warnings: readonly string[];
 }
 
-export interface EvidenceRequest {
+export interface BundleContentRequest {
   readonly stateDir: string;
   readonly dataDir: string | null;
   readonly extraArgs: readonly string[];
@@ -25,11 +25,11 @@ const etcdLogBytes = 1024 * 1024;
 const lastLines = 100;
 
 /** A node that has been down for longer than `sinceMs` still contributes its last activity. */
-export async function readEvidence(request: EvidenceRequest): Promise<Evidence> {
+export async function readBundleContent(request: BundleContentRequest): Promise<BundleContent> {
   const fromMs = systemClock.wallTime().getTime() - request.sinceMs;
   const warnings: string[] = [];
   const orWarn = (what: string) => (error: unknown) => {
-    warnings.push(`Cannot read ${what}: ${systemFailure(error)}.`);
+    warnings.push(`Cannot read ${what}: ${describeSystemError(error)}.`);
     return [];
   };
   const segments = await listSegments(request.stateDir).catch(orWarn('the event log'));
@@ -44,9 +44,9 @@ export async function readEvidence(request: EvidenceRequest): Promise<Evidence> 
   };
 }
 
-async function readEtcdLog({ stateDir, dataDir, extraArgs }: EvidenceRequest) {
+async function readEtcdLog({ stateDir, dataDir, extraArgs }: BundleContentRequest) {
   const { path } = new EtcdLog(stateDir);
-  const options = { dataDir, removeSecrets: withoutValuesOf(extraArgs) };
+  const options = { dataDir, removeSecrets: flagValueRedactor(extraArgs) };
   let lines: readonly RedactedLine[] = [];
   let budget = etcdLogBytes;
   for (const file of [path, `${path}.1`]) {

@@ -4,7 +4,7 @@ import { systemClock } from '../../clock/clock.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { redactedConfig } from '../../config/redact.ts';
 import type { ControlParameters } from '../../control/requests.ts';
-import { readEvidence } from './evidence.ts';
+import { readBundleContent } from './evidence.ts';
 import { listSegments, readSegment } from './state-files.ts';
 
 const defaultSinceMs = 3_600_000;
@@ -20,26 +20,31 @@ export async function serveBundle(config: NodeConfig, request: ControlParameters
   if (waiting >= maxWaiting) throw new Error('too many bundles are being collected');
   const receivedAtMs = systemClock.wallTime().getTime();
   const { segment, sinceMs = defaultSinceMs } = request;
-  const answer = queue.then(
+  const response = queue.then(
     (): Promise<object> =>
-      segment === undefined ? overview(config, sinceMs) : packSegment(config.stateDir, segment),
+      segment === undefined ? overview(config, sinceMs) : compressSegment(config.stateDir, segment),
   );
   waiting += 1;
-  queue = answer.catch(() => undefined).finally(() => (waiting -= 1));
-  return { ...(await answer), receivedAtMs, answeredAtMs: systemClock.wallTime().getTime() };
+  queue = response.catch(() => undefined).finally(() => (waiting -= 1));
+  return { ...(await response), receivedAtMs, answeredAtMs: systemClock.wallTime().getTime() };
 }
 
 async function overview(config: NodeConfig, sinceMs: number) {
   const { stateDir, dataDir, etcd } = config;
-  const evidence = await readEvidence({ stateDir, dataDir, extraArgs: etcd.extraArgs, sinceMs });
-  return { ...evidence, config: redactedConfig(config) };
+  const content = await readBundleContent({
+    stateDir,
+    dataDir,
+    extraArgs: etcd.extraArgs,
+    sinceMs,
+  });
+  return { ...content, config: redactedConfig(config) };
 }
 
-async function packSegment(stateDir: string, name: string) {
+async function compressSegment(stateDir: string, name: string) {
   // S20: the name comes from the client, so it must never be used as a path unchecked.
   if (!(await listSegments(stateDir)).some((segment) => segment.name === name)) {
     throw new Error('there is no such event log segment');
   }
-  const packed = await promisify(gzip)(await readSegment(stateDir, name));
-  return { gzip: packed.toString('base64') };
+  const compressed = await promisify(gzip)(await readSegment(stateDir, name));
+  return { gzip: compressed.toString('base64') };
 }

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { recordingsOf } from '../../config/paths.ts';
+import { eventLogDirOf } from '../../config/paths.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { bytesOf } from '../../journal/log-bytes.ts';
 import { compressedSuffix, parseSegmentName } from '../../journal/segment-name.ts';
@@ -17,7 +17,7 @@ export interface SegmentFile {
 
 /** Lists the event log segments of a state directory, newest first. */
 export async function listSegments(stateDir: string): Promise<readonly SegmentFile[]> {
-  const directory = recordingsOf(stateDir);
+  const directory = eventLogDirOf(stateDir);
   const found = new Map<string, SegmentFile>();
   const files = await readdir(directory, { withFileTypes: true }).catch(nullIfMissing);
   for (const file of files ?? []) {
@@ -39,7 +39,7 @@ export async function listSegments(stateDir: string): Promise<readonly SegmentFi
 export async function readSegment(stateDir: string, name: string): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let size = 0;
-  for await (const chunk of bytesOf(join(recordingsOf(stateDir), name))) {
+  for await (const chunk of bytesOf(join(eventLogDirOf(stateDir), name))) {
     size += chunk.length;
     if (size > maxSegmentBytes) throw new Error(`it is larger than ${maxSegmentBytes} bytes`);
     chunks.push(chunk);

@@ -11,9 +11,9 @@ import type {
   SyncReport,
   WaitReport,
 } from '../../../machines/status-report.ts';
-import { wholeSeconds } from '../../backup/reports/snapshot-status.ts';
+import { formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
 import { electionWindowMs, slowAboveMs } from '../metrics-history.ts';
-import { withoutQuorum } from './lost-quorum.ts';
+import { quorumWait } from './lost-quorum.ts';
 import { waitingFor } from './waiting-for.ts';
 
 /** A rolling restart of five members hands leadership over up to four times. */
@@ -75,7 +75,7 @@ export function crashReport({ crashes }: NodeContext, nowMs: number): CrashRepor
 
 function crashLoopWarning({ recent, last }: CrashReport): string | null {
   if (last === null || recent < crashLoopCount) return null;
-  return `etcd on this node is in a crash loop: it exited ${recent} times in the last ${wholeSeconds(crashWindowMs)}. Check etcd.log in the state directory, and the kernel log for out-of-memory kills`;
+  return `etcd on this node is in a crash loop: it exited ${recent} times in the last ${formatWholeSeconds(crashWindowMs)}. Check etcd.log in the state directory, and the kernel log for out-of-memory kills`;
 }
 
 export function slowDiskWarning(member: MemberMetricsReport): string | null {
@@ -84,7 +84,7 @@ export function slowDiskWarning(member: MemberMetricsReport): string | null {
     slowSyncs(member.walFsync, 'WAL fsyncs', slowAboveMs.walFsync),
     slowSyncs(member.backendCommit, 'backend commits', slowAboveMs.backendCommit),
   ].filter((text) => text !== null);
-  return `the disk of ${member.name} is slow: within ${wholeSeconds(member.periodMs)}, ${figures.join(', and ')}. Stop other I/O on that disk, or move etcd to a faster one`;
+  return `the disk of ${member.name} is slow: within ${formatWholeSeconds(member.periodMs)}, ${figures.join(', and ')}. Stop other I/O on that disk, or move etcd to a faster one`;
 }
 
 function slowSyncs(syncs: SyncReport, what: string, limitMs: number): string | null {
@@ -95,7 +95,7 @@ function slowSyncs(syncs: SyncReport, what: string, limitMs: number): string | n
 
 export function electionWarning({ leaderChanges }: MemberMetricsReport): string | null {
   if (leaderChanges < frequentLeaderChanges) return null;
-  return `the cluster has frequent elections: this member saw ${leaderChanges} leader changes in the last ${wholeSeconds(electionWindowMs)}. Check the members for slow disks, CPU starvation and packet loss`;
+  return `the cluster has frequent elections: this member saw ${leaderChanges} leader changes in the last ${formatWholeSeconds(electionWindowMs)}. Check the members for slow disks, CPU starvation and packet loss`;
 }
 
 /**
@@ -108,17 +108,17 @@ export function waitWithCause(
 ): WaitReport | null {
   const { context } = snapshot;
   const wait = waitingFor(snapshot);
-  const isForQuorum = wait?.sentence === withoutQuorum(snapshot)?.sentence;
+  const isForQuorum = wait?.sentence === quorumWait(snapshot)?.sentence;
   if (wait === null || wait.command !== null || !isForQuorum) return wait;
   const voters = votersOf(context.observation?.members ?? []);
   const reachable = voters.filter(({ id }) => metrics.some(({ memberId }) => memberId === id));
   if (reachable.length < quorumOf(voters.length)) return wait;
   const leaderId = ownStatus(context)?.leaderId;
-  const isNeeded = ({ memberId }: MemberMetricsReport) =>
+  const isOnReadPath = ({ memberId }: MemberMetricsReport) =>
     memberId === context.identity.memberId || memberId === leaderId;
   const slow = metrics.filter(({ slowDisk }) => slowDisk);
   const fast = reachable.filter(({ id }) => !slow.some(({ memberId }) => memberId === id));
-  const blamed = fast.length < quorumOf(voters.length) ? slow : slow.filter(isNeeded);
+  const blamed = fast.length < quorumOf(voters.length) ? slow : slow.filter(isOnReadPath);
   if (blamed.length === 0) return wait;
   const names = joinWithAnd(blamed.map(({ name }) => name));
   const sentence = `reads through this node's etcd fail, most likely because of the slow disk of ${names}`;

@@ -16,11 +16,11 @@ import type {
 } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/in-series.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
-import { leftByOrder } from '../../../machines/membership/size.ts';
+import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { isListedAt, quorumOf, votersOf } from '../../../machines/quorum.ts';
 import type { RuleId } from '../../../machines/rules.ts';
 import { finalSnapshotLogEvents } from '../../backup/reports/last-snapshot-news.ts';
-import { changesWarning, wholeSeconds } from '../../backup/reports/snapshot-status.ts';
+import { changesWarning, formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
 import { storeWarning } from '../../backup/reports/store-warning.ts';
 import { failedRestoreTestWarning } from '../../backup/snapshots/proof-status.ts';
 import { formatDuration } from '../../config/durations.ts';
@@ -29,16 +29,16 @@ import { databaseFullLogEvents, freeSpaceLogEvents } from '../../defrag/database
 import { defragmentationLogEvents } from '../../defrag/report.ts';
 import { corruptWarning } from '../../member/corrupt-warning.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
-import type { News } from '../../runtime/news.ts';
+import type { LogEvent } from '../../runtime/news.ts';
 import { shutdownLogEvents } from '../../shutdown/shutdown-news.ts';
 import { tlsMigrationBlocker, tlsProgress } from '../../tls-migration/report.ts';
-import { keptWarning } from './kept-warning.ts';
+import { unremovedMemberWarning } from './kept-warning.ts';
 import { describeOtherNodes } from './lost-quorum.ts';
-import { memberNews } from './member-news.ts';
+import { memberEvents } from './member-news.ts';
 import { pauseEvents } from './pause.ts';
 import { recoveryEvents } from './recovery-news.ts';
 import { rivalWarning } from './rival-warning.ts';
-import { witnessesNow } from './witnesses.ts';
+import { plausibleWitnesses } from './witnesses.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'event' | 'snapshot' | 'effects'>;
 
@@ -49,9 +49,9 @@ const electionMs = 5_000;
  * Returns a function that derives cluster events, as this node sees them, from each step of the
  * chart. Each event is reported once, and names the members involved.
  */
-export function clusterEventReporter(): (step: Step) => readonly News[] {
-  const tellers = [
-    quorumNews(),
+export function clusterEventReporter(): (step: Step) => readonly LogEvent[] {
+  const reporters = [
+    quorumEvents(),
     recoveryEvents(),
     peerEvents(),
     removalEvents(),
@@ -60,13 +60,13 @@ export function clusterEventReporter(): (step: Step) => readonly News[] {
     restoreEvents(),
     backupStoreEvents(),
     finalSnapshotLogEvents(),
-    memberNews(),
+    memberEvents(),
     pauseEvents(),
     defragmentationLogEvents(),
     controlLogEvents,
     shutdownLogEvents,
     warningEvents('control.held', 'S25', controlWarning),
-    warningEvents('member.kept', 'S11', keptWarning),
+    warningEvents('member.kept', 'S11', unremovedMemberWarning),
     warningEvents('changes.ended', 'S6', changesWarning),
     warningEvents('backup.testFailed', 'S6', ({ backup }) =>
       failedRestoreTestWarning(backup.proof),
@@ -77,37 +77,41 @@ export function clusterEventReporter(): (step: Step) => readonly News[] {
     warningEvents('tls.obstacle', 'S10', tlsMigrationBlocker),
     tlsMigrationEvents(),
   ];
-  return (step) => tellers.flatMap((tell) => tell(step));
+  return (step) => reporters.flatMap((report) => report(step));
 }
 
-function quorumNews(): (step: Step) => readonly News[] {
+function quorumEvents(): (step: Step) => readonly LogEvent[] {
   let lostAtMs: number | null = null;
-  let told: 'quorum.lost' | 'etcd.silent' | null = null;
+  let reported: 'quorum.lost' | 'etcd.silent' | null = null;
   /** Set once this e2d has seen quorum. Only then does it know when quorum was lost. */
   let hadQuorum = false;
   return ({ atMs, snapshot }) => {
     const { context } = snapshot;
     if (snapshot.matches({ active: { running: { quorum: 'lost' } } })) {
       // A defragmentation has its own event. A single-member cluster cannot serve while it runs.
-      const isAtWork = snapshot.matches({ active: { running: { space: 'defragmenting' } } });
-      if (isAtWork && context.identity.requiredSize === 1) return [];
+      const isDefragmenting = snapshot.matches({ active: { running: { space: 'defragmenting' } } });
+      if (isDefragmenting && context.identity.requiredSize === 1) return [];
       lostAtMs ??= atMs;
-      if (told === 'quorum.lost' || atMs - lostAtMs < electionMs) return [];
-      const witnesses = witnessesNow(context).map(({ name }) => name);
+      if (reported === 'quorum.lost' || atMs - lostAtMs < electionMs) return [];
+      const witnesses = plausibleWitnesses(context).map(({ name }) => name);
       if (witnesses.length === 0) {
-        told = 'quorum.lost';
-        return [{ level: 'error', news: told, rule: 'S10', sentence: withoutQuorum(context) }];
+        reported = 'quorum.lost';
+        return [
+          { level: 'error', news: reported, rule: 'S10', sentence: quorumLossMessage(context) },
+        ];
       }
-      if (told !== null) return [];
-      told = 'etcd.silent';
-      return [{ level: 'warn', news: told, sentence: unresponsiveEtcdMessage(context, witnesses) }];
+      if (reported !== null) return [];
+      reported = 'etcd.silent';
+      return [
+        { level: 'warn', news: reported, sentence: unresponsiveEtcdMessage(context, witnesses) },
+      ];
     }
     // Between `lost` and `held` the state is unknown, so the problem lasts until quorum is back
     // (S24).
     if (!snapshot.matches({ active: { running: { quorum: 'held' } } })) return [];
-    const [was, lasted] = [told, wholeSeconds(atMs - (lostAtMs ?? atMs))];
+    const [was, lasted] = [reported, formatWholeSeconds(atMs - (lostAtMs ?? atMs))];
     const isBack = hadQuorum;
-    [told, lostAtMs, hadQuorum] = [null, null, true];
+    [reported, lostAtMs, hadQuorum] = [null, null, true];
     if (was === null) return [];
     const { name } = context.identity;
     if (was === 'quorum.lost') {
@@ -125,14 +129,14 @@ function quorumNews(): (step: Step) => readonly News[] {
 
 /** Describes an etcd that is hung or partitioned while the cluster continues without it. */
 function unresponsiveEtcdMessage(context: NodeContext, witnesses: readonly string[]): string {
-  const trouble = ownStatus(context) === null ? 'is unresponsive' : 'is cut off from its peers';
+  const problem = ownStatus(context) === null ? 'is unresponsive' : 'is cut off from its peers';
   return (
-    `etcd on ${context.identity.name} ${trouble}. The cluster still has quorum, according to ` +
+    `etcd on ${context.identity.name} ${problem}. The cluster still has quorum, according to ` +
     `${joinWithAnd(witnesses)}`
   );
 }
 
-function withoutQuorum(context: NodeContext): string {
+function quorumLossMessage(context: NodeContext): string {
   const { identity, observation, hasServed, lastExit } = context;
   if (ownStatus(context) === null) {
     if (!hasServed && lastExit !== null) {
@@ -145,36 +149,37 @@ function withoutQuorum(context: NodeContext): string {
           `quorum${describeOtherNodes(context)}`;
   }
   const voters = votersOf(observation?.members ?? []);
-  const silent = voters
+  const unreachable = voters
     .filter(({ id }) => !observation?.statuses[id])
     .map(nameOf)
     .sort();
   const quorum = quorumOf(voters.length);
   const needed = quorum < voters.length ? `${quorum} of the ${voters.length}` : 'a majority of its';
-  const blame = silent.length === 0 ? '' : `. Unreachable: ${silent.join(' and ')}`;
+  const unreachableText =
+    unreachable.length === 0 ? '' : `. Unreachable: ${unreachable.join(' and ')}`;
   return (
     `${identity.name} lost quorum, and accepts no writes until ${needed} voters can reach each ` +
-    `other${blame}`
+    `other${unreachableText}`
   );
 }
 
-function peerEvents(): (step: Step) => readonly News[] {
+function peerEvents(): (step: Step) => readonly LogEvent[] {
   let before: readonly Peer[] = [];
-  const missed = new Set<string>();
+  const unreachablePeers = new Set<string>();
   return ({ snapshot: { context } }) => {
     const { peers, settings } = context;
     if (peers === before) return [];
     const was = new Map(before.map(({ name, liveness }) => [name, liveness]));
     before = peers;
-    return peers.flatMap(({ name, liveness, peerUrl }): readonly News[] => {
-      if (liveness === 'failed' && was.has(name) && !missed.has(name)) {
-        missed.add(name);
+    return peers.flatMap(({ name, liveness, peerUrl }): readonly LogEvent[] => {
+      if (liveness === 'failed' && was.has(name) && !unreachablePeers.has(name)) {
+        unreachablePeers.add(name);
         const members = context.observation?.members ?? [];
         const isMember = members.some((one) => isListedAt(one, peerUrl));
-        const patience = formatDuration(settings.policy.healthCheckTimeoutMs);
+        const timeout = formatDuration(settings.policy.healthCheckTimeoutMs);
         const outlook =
           isMember && mayReplace(members, peers)
-            ? `. A new node can replace it once it has been down for ${patience} ` +
+            ? `. A new node can replace it once it has been down for ${timeout} ` +
               '(--health-check-timeout)'
             : '';
         const sentence =
@@ -183,11 +188,11 @@ function peerEvents(): (step: Step) => readonly News[] {
         return [{ level: 'warn', news: 'node.dead', sentence }];
       }
       if (liveness === 'left' && was.has(name) && was.get(name) !== 'left') {
-        missed.delete(name);
+        unreachablePeers.delete(name);
         const sentence = `${name} at ${peerUrl} shut down cleanly`;
         return [{ level: 'info', news: 'node.stopped', sentence }];
       }
-      if (liveness !== 'alive' || !missed.delete(name)) return [];
+      if (liveness !== 'alive' || !unreachablePeers.delete(name)) return [];
       return [{ level: 'warn', news: 'node.back', sentence: `${name} at ${peerUrl} is back` }];
     });
   };
@@ -195,33 +200,33 @@ function peerEvents(): (step: Step) => readonly News[] {
 
 /** Only a cluster with quorum can remove a member and admit a replacement. */
 function mayReplace(members: readonly Member[], peers: readonly Peer[]): boolean {
-  const away = peers.filter(({ liveness }) => liveness === 'failed' || liveness === 'left');
+  const down = peers.filter(({ liveness }) => liveness === 'failed' || liveness === 'left');
   const voters = votersOf(members);
-  const here = voters.filter((voter) => !away.some(({ peerUrl }) => isListedAt(voter, peerUrl)));
-  return here.length >= quorumOf(voters.length);
+  const up = voters.filter((voter) => !down.some(({ peerUrl }) => isListedAt(voter, peerUrl)));
+  return up.length >= quorumOf(voters.length);
 }
 
 /** Reports removed members from the member list, so every node logs it, whichever one did it. */
-function removalEvents(): (step: Step) => readonly News[] {
+function removalEvents(): (step: Step) => readonly LogEvent[] {
   let before: { readonly clusterId: string; readonly members: readonly Member[] } | null = null;
-  let asked: { readonly memberId: MemberId; readonly why: string } | null = null;
+  let requested: { readonly memberId: MemberId; readonly why: string } | null = null;
   /** Removals that were already reported. A list requested before a removal may arrive after it. */
-  const told = new Set<MemberId>();
+  const reported = new Set<MemberId>();
   return ({ snapshot: { context }, effects }) => {
-    asked = removalAsked(effects) ?? asked;
+    requested = requestedRemoval(effects) ?? requested;
     const { observation, identity } = context;
     const clusterId = Object.values(observation?.statuses ?? {})[0]?.clusterId;
     if (!observation || !clusterId || observation.members === before?.members) return [];
-    const had = before?.clusterId === clusterId ? before.members : [];
+    const previousMembers = before?.clusterId === clusterId ? before.members : [];
     before = { clusterId, members: observation.members };
-    const has = new Set(observation.members.map(({ id }) => id));
-    return had
-      .filter(({ id }) => !has.has(id) && !told.has(id))
+    const currentIds = new Set(observation.members.map(({ id }) => id));
+    return previousMembers
+      .filter(({ id }) => !currentIds.has(id) && !reported.has(id))
       .map((member) => {
-        told.add(member.id);
-        const why = asked?.memberId === member.id ? `: ${asked.why}` : '';
+        reported.add(member.id);
+        const why = requested?.memberId === member.id ? `: ${requested.why}` : '';
         const how =
-          why === '' && leftByOrder(member, identity, had.length)
+          why === '' && leftOnRequest(member, identity, previousMembers.length)
             ? "left the cluster at an operator's request"
             : 'was removed from the cluster';
         const sentence = `${nameOf(member)} (member ${member.id}) ${how}${why}`;
@@ -230,7 +235,7 @@ function removalEvents(): (step: Step) => readonly News[] {
   };
 }
 
-function removalAsked(
+function requestedRemoval(
   effects: Step['effects'],
 ): { readonly memberId: MemberId; readonly why: string } | null {
   const effect = effects.find(({ id }) => id === 'remove');
@@ -240,21 +245,21 @@ function removalAsked(
   const { kind, heldMs } = change.ground;
   const why =
     kind === 'gone'
-      ? `this node removed it, because it was down for ${wholeSeconds(heldMs)} (rule S11)`
-      : `this node removed it, because it did not catch up within ${wholeSeconds(heldMs)} ` +
+      ? `this node removed it, because it was down for ${formatWholeSeconds(heldMs)} (rule S11)`
+      : `this node removed it, because it did not catch up within ${formatWholeSeconds(heldMs)} ` +
         '(rule S13)';
   return { memberId: change.memberId, why };
 }
 
 /** Reports the loss of all data as soon as it is detected, and the snapshot that a restore uses. */
-function restoreEvents(): (step: Step) => readonly News[] {
-  let isTold = false;
+function restoreEvents(): (step: Step) => readonly LogEvent[] {
+  let isReported = false;
   return ({ event, snapshot: { context } }) => {
     const { identity, data } = context;
-    const outlook = data.kind === 'readable' ? null : outlookOfLoss(context);
+    const outlook = data.kind === 'readable' ? null : dataLossOutlook(context);
     // Nodes may come and go until they agree. It counts as one loss until there is data again.
-    const isNew = outlook !== null && !isTold;
-    isTold = outlook !== null || (isTold && data.kind !== 'readable');
+    const isNew = outlook !== null && !isReported;
+    isReported = outlook !== null || (isReported && data.kind !== 'readable');
     const snapshot = identity.plan?.plan.snapshot;
     if (event.type === 'xstate.done.actor.installSnapshot' && snapshot !== undefined) {
       const takenAtMs = timeOfName(snapshot.id);
@@ -262,7 +267,7 @@ function restoreEvents(): (step: Step) => readonly News[] {
       const sentence = isOwnData(snapshot.id)
         ? `rebuilding the cluster from this node's data (revision ${snapshot.revision})`
         : `restoring the cluster from snapshot ${snapshot.id} (revision ` +
-          `${revisionOf(snapshot)}${taken})${changesWith(snapshot)}. Later writes are not ` +
+          `${revisionOf(snapshot)}${taken})${describeReplayedChanges(snapshot)}. Later writes are not ` +
           'restored';
       return [{ level: 'warn', news: 'cluster.restored', rule: 'S4', sentence }];
     }
@@ -278,7 +283,7 @@ function revisionOf({ id, revision }: Pick<PinnedSnapshot, 'id' | 'revision'>): 
 }
 
 /** Describes the change log that is restored after the snapshot. Empty if there is none. */
-function changesWith({ id, revision }: PinnedSnapshot): string {
+function describeReplayedChanges({ id, revision }: PinnedSnapshot): string {
   return revision > revisionOf({ id, revision })
     ? ` and the changes after it, up to revision ${revision}`
     : '';
@@ -288,19 +293,19 @@ function changesWith({ id, revision }: PinnedSnapshot): string {
  * Returns what will happen to a cluster that lost all its data, or null if it did not. Unreachable
  * members may still have the data (S2).
  */
-function outlookOfLoss({ decision, data, order }: NodeContext): string | null {
+function dataLossOutlook({ decision, data, order }: NodeContext): string | null {
   if (decision?.kind === 'act' && decision.path === 'restore-from-snapshot') {
-    return isGivenUp(order) ? null : 'It will be restored from the backup store';
+    return discardsLiveData(order) ? null : 'It will be restored from the backup store';
   }
-  const isAsked = decision?.kind === 'ask' && ['S1', 'S4', 'S6'].includes(decision.rule);
-  return isAsked && data.kind === 'none' ? 'An operator must choose what to restore' : null;
+  const needsOperator = decision?.kind === 'ask' && ['S1', 'S4', 'S6'].includes(decision.rule);
+  return needsOperator && data.kind === 'none' ? 'An operator must choose what to restore' : null;
 }
 
 /**
  * Returns true if an operator chose to discard some or all data of a live cluster, by a rollback or
  * a rebuild.
  */
-function isGivenUp(order: OperatorRestoreRequest | null): boolean {
+function discardsLiveData(order: OperatorRestoreRequest | null): boolean {
   return order?.kind === 'goBack' || order?.kind === 'rebuild';
 }
 
@@ -308,15 +313,15 @@ function isGivenUp(order: OperatorRestoreRequest | null): boolean {
  * Reports when the backup store becomes unreadable, and when it works again. Each failed snapshot
  * has its own log line.
  */
-function backupStoreEvents(): (step: Step) => readonly News[] {
+function backupStoreEvents(): (step: Step) => readonly LogEvent[] {
   let failures = 0;
   let wasUnreadable = false;
-  let isToldAway = false;
+  let isOutageReported = false;
   return ({ event, snapshot: { context } }) => {
     const { store, backup, storeSentence } = context;
     // A failed restore has its own log line, and the backup store is read again afterwards.
-    if (event.type === 'store.read' && store === 'unreadable' && !isToldAway) {
-      isToldAway = true;
+    if (event.type === 'store.read' && store === 'unreadable' && !isOutageReported) {
+      isOutageReported = true;
       wasUnreadable = true;
       const sentence = `cannot read the backup store, so this node waits: ${storeSentence}`;
       return [{ level: 'warn', news: 'store.away', rule: 'S1', sentence }];
@@ -324,7 +329,7 @@ function backupStoreEvents(): (step: Step) => readonly News[] {
     const isTaken = failures > 0 && event.type === 'xstate.done.actor.takeSnapshot';
     const isRead = wasUnreadable && !['unreadable', 'unread', 'none'].includes(store);
     failures = backup.failures;
-    isToldAway &&= !isRead;
+    isOutageReported &&= !isRead;
     wasUnreadable = store === 'unreadable' || (wasUnreadable && !isRead);
     if (!isTaken && !isRead) return [];
     const sentence = isTaken ? 'snapshots are working again' : 'the backup store is readable again';
@@ -334,22 +339,22 @@ function backupStoreEvents(): (step: Step) => readonly News[] {
 
 /** Reports a lasting condition once, when it begins. The status shows its current state. */
 function warningEvents(
-  news: News['news'],
+  news: LogEvent['news'],
   rule: RuleId | null,
   warningOf: (context: NodeContext) => string | null,
-): (step: Step) => readonly News[] {
-  let wasThere = false;
+): (step: Step) => readonly LogEvent[] {
+  let wasActive = false;
   return ({ snapshot: { context } }) => {
     const sentence = warningOf(context);
-    const isNew = sentence !== null && !wasThere;
-    wasThere = sentence !== null;
+    const isNew = sentence !== null && !wasActive;
+    wasActive = sentence !== null;
     const cited = rule === null ? {} : { rule };
     return isNew ? [{ level: 'warn', news, ...cited, sentence }] : [];
   };
 }
 
 /** Reports that the members' data differs, and again once the damaged member is known. */
-function corruptionEvents(): (step: Step) => readonly News[] {
+function corruptionEvents(): (step: Step) => readonly LogEvent[] {
   let before: string | null = null;
   return ({ snapshot: { context } }) => {
     const sentence = corruptWarning(context);
@@ -360,7 +365,7 @@ function corruptionEvents(): (step: Step) => readonly News[] {
 }
 
 /** Reports each member's steps in a migration to or from TLS. */
-function tlsMigrationEvents(): (step: Step) => readonly News[] {
+function tlsMigrationEvents(): (step: Step) => readonly LogEvent[] {
   let before: string | null = null;
   return ({ snapshot: { context } }) => {
     const progress = context.observation === null ? before : tlsProgress(context);

@@ -4,19 +4,22 @@ import type { StatusReport } from '../../../machines/status-report.ts';
  * The exit codes of `e2d status --check` and `--wait`, for probes and scripts. 2 stays for bad
  * usage.
  */
-export const exitOf = { well: 0, degraded: 1, down: 3 } as const;
+export const exitCodeOf = { well: 0, degraded: 1, down: 3 } as const;
 
 /**
  * `degraded`: the cluster serves, but a member is missing or unhealthy, or this node is waiting for
  * something. `down`: this node serves no clients, or the cluster has no quorum or rejects writes.
  * Failing backups do not count (S19), because they must not stop a rolling update.
  */
-export type Health = keyof typeof exitOf;
+export type Health = keyof typeof exitCodeOf;
 
 /** Warnings are left out on purpose: a new one must never change an exit code or a health route. */
-export type Judged = Pick<StatusReport, 'cluster' | 'etcd' | 'members' | 'quorum' | 'waitingFor'>;
+export type HealthInputs = Pick<
+  StatusReport,
+  'cluster' | 'etcd' | 'members' | 'quorum' | 'waitingFor'
+>;
 
-export function healthOf(report: Judged): Health {
+export function healthOf(report: HealthInputs): Health {
   const { cluster, etcd, members, quorum, waitingFor } = report;
   const refusesWrites = ['nospace', 'corrupt', 'shut-out'].some((alarm) =>
     etcd.alarms?.includes(alarm),
@@ -26,12 +29,12 @@ export function healthOf(report: Judged): Health {
   // A growing cluster is no worse than before, and a shrinking one needs only its target size.
   const { requiredSize, wantedSize = requiredSize } = cluster;
   const needed = Math.min(requiredSize, wantedSize);
-  const isWhole = voters.length === members.length && voters.length >= needed;
-  return isWhole && waitingFor === null ? 'well' : 'degraded';
+  const isComplete = voters.length === members.length && voters.length >= needed;
+  return isComplete && waitingFor === null ? 'well' : 'degraded';
 }
 
 /** The verdict for a reader. Unlike `healthOf`, it is not `well` while there is a warning. */
-export function verdictOf(report: Judged & Pick<StatusReport, 'warnings'>): Health {
+export function verdictOf(report: HealthInputs & Pick<StatusReport, 'warnings'>): Health {
   const health = healthOf(report);
   return health === 'well' && report.warnings.length > 0 ? 'degraded' : health;
 }

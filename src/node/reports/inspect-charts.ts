@@ -1,5 +1,5 @@
 import type { AnyStateNode } from 'xstate';
-import type { Fault } from '../../../machines/facts.ts';
+import type { ErrorInfo } from '../../../machines/facts.ts';
 import { type ChartName, chartNames } from '../../../machines/index.ts';
 import type { ActiveState, InspectedChart } from '../../../machines/inspect-report.ts';
 import { isActive, type NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
@@ -14,12 +14,12 @@ interface Times {
 /** Tracks when each chart entered its active states, and when it last failed. */
 export class InspectCharts {
   readonly #times = new Map<ChartName, Times>();
-  readonly #errors = new Map<ChartName, { readonly error: Fault; readonly atMs: number }>();
+  readonly #errors = new Map<ChartName, { readonly error: ErrorInfo; readonly atMs: number }>();
 
   note({ snapshot, atMs }: DriverEntry): void {
     for (const name of chartNames) {
       const { _nodes: states, context } = snapshot.charts[name];
-      const error: Fault | null = context.error;
+      const error: ErrorInfo | null = context.error;
       if (error !== null && error !== this.#errors.get(name)?.error) {
         this.#errors.set(name, { error, atMs });
       }

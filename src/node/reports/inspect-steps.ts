@@ -24,9 +24,9 @@ export class InspectSteps {
 
   note(entry: DriverEntry): void {
     const step = this.#stepOf(entry);
-    if (isQuiet(step) && this.#fold(step)) return;
+    if (isNoOp(step) && this.#mergeRepeat(step)) return;
     this.#steps.push(step);
-    this.#forget();
+    this.#evictOldest();
   }
 
   /** Returns the steps after `seq`, including earlier ones into which a later step was folded. */
@@ -63,10 +63,10 @@ export class InspectSteps {
    * Folds a quiet step into an equal earlier one, if nothing has happened since. Returns true if
    * so.
    */
-  #fold({ event, summary, lastSeq, lastAtMs }: InspectedStep): boolean {
+  #mergeRepeat({ event, summary, lastSeq, lastAtMs }: InspectedStep): boolean {
     for (let index = this.#steps.length - 1; index >= 0; index -= 1) {
       const earlier = this.#steps[index];
-      if (earlier === undefined || !isQuiet(earlier)) return false;
+      if (earlier === undefined || !isNoOp(earlier)) return false;
       if (earlier.event !== event || earlier.summary !== summary) continue;
       this.#steps[index] = { ...earlier, lastSeq, lastAtMs, times: earlier.times + 1 };
       return true;
@@ -74,17 +74,17 @@ export class InspectSteps {
     return false;
   }
 
-  #forget(): void {
+  #evictOldest(): void {
     const { steps, quiet } = this.#bounds;
-    if (this.#steps.filter(isQuiet).length > quiet) {
-      this.#steps.splice(this.#steps.findIndex(isQuiet), 1);
+    if (this.#steps.filter(isNoOp).length > quiet) {
+      this.#steps.splice(this.#steps.findIndex(isNoOp), 1);
     }
     if (this.#steps.length > steps) this.#steps.shift();
   }
 }
 
 /** Tells whether a step changed no state, started no effect and brought no new decision. */
-function isQuiet({ from, to, effects, decision }: InspectedStep): boolean {
+function isNoOp({ from, to, effects, decision }: InspectedStep): boolean {
   return from === to && effects.length === 0 && decision === null;
 }
 

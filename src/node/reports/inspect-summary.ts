@@ -1,5 +1,10 @@
 import type { AnyEventObject } from 'xstate';
-import type { ClusterAnswer, Fault, MembersObservation, Peer } from '../../../machines/facts.ts';
+import type {
+  ClusterAnswer,
+  ErrorInfo,
+  MembersObservation,
+  Peer,
+} from '../../../machines/facts.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { leaderStatus } from '../../../machines/quorum.ts';
@@ -19,7 +24,7 @@ export function summaryOf(event: AnyEventObject): string {
     case 'done.actor':
       return `${subject} finished${outcomeOf(event['output'])}`;
     case 'error.actor':
-      return `${subject} failed: ${problemOf(event['error'])}`;
+      return `${subject} failed: ${errorMessageOf(event['error'])}`;
     case 'snapshot':
       return `${subject} is still running`;
     default:
@@ -34,7 +39,7 @@ function factSummary(event: NodeEvent): string {
     case 'gossip.changed':
       return [gossipSummary(event.peers), ...(event.undiscovered ?? [])].join('; ');
     case 'cluster.surveyed':
-      return answerSummary(event.answer);
+      return clusterProbeSummary(event.answer);
     case 'etcd.probed':
       return probeSummary(event.probe);
     case 'members.observed':
@@ -65,7 +70,7 @@ function gossipSummary(peers: readonly Peer[]): string {
   return `gossip shows ${seen.join(', ')}`;
 }
 
-function answerSummary(answer: ClusterAnswer): string {
+function clusterProbeSummary(answer: ClusterAnswer): string {
   if (answer.kind === 'silent') {
     return answer.candidate === undefined
       ? "no peer's etcd responds"
@@ -84,24 +89,25 @@ function answerSummary(answer: ClusterAnswer): string {
 }
 
 function probeSummary({ status, linearizable, serializable, alarms }: OwnProbe): string {
-  const raised = alarms.length === 0 ? '' : `; alarms: ${alarms.join(', ')}`;
-  if (!('memberId' in status)) return `etcd is unresponsive (${status.code})${raised}`;
+  const alarmText = alarms.length === 0 ? '' : `; alarms: ${alarms.join(', ')}`;
+  if (!('memberId' in status)) return `etcd is unresponsive (${status.code})${alarmText}`;
   const role = status.learner ? ' as a learner' : '';
-  if (serializable !== 'ok') return `etcd is not serving reads (${serializable.code})${raised}`;
+  if (serializable !== 'ok') return `etcd is not serving reads (${serializable.code})${alarmText}`;
   return linearizable === 'ok'
-    ? `etcd is serving${role} and has quorum${raised}`
-    : `etcd is serving${role}, but linearizable reads fail (${linearizable.code})${raised}`;
+    ? `etcd is serving${role} and has quorum${alarmText}`
+    : `etcd is serving${role}, but linearizable reads fail (${linearizable.code})${alarmText}`;
 }
 
 function membersSummary({ members, statuses }: MembersObservation): string {
-  const silent = members.filter(({ id }) => statuses[id] === undefined);
+  const unreachable = members.filter(({ id }) => statuses[id] === undefined);
   const leader = leaderStatus(statuses);
-  const leads = members.find(({ id }) => id === leader?.memberId)?.name;
-  const but = silent.length === 0 ? '' : ` (unreachable: ${silent.map(nameOrId).join(', ')})`;
+  const leaderName = members.find(({ id }) => id === leader?.memberId)?.name;
+  const unreachableText =
+    unreachable.length === 0 ? '' : ` (unreachable: ${unreachable.map(nameOrId).join(', ')})`;
   const learners = members.filter(({ learner }) => learner).map(nameOrId);
   return [
-    `${members.length - silent.length} of ${members.length} members respond${but}`,
-    leads === undefined ? 'no leader' : `${leads} is the leader`,
+    `${members.length - unreachable.length} of ${members.length} members respond${unreachableText}`,
+    leaderName === undefined ? 'no leader' : `${leaderName} is the leader`,
     ...(learners.length === 0 ? [] : [`learners: ${learners.join(', ')}`]),
   ].join('; ');
 }
@@ -119,7 +125,7 @@ function outcomeOf(output: unknown): string {
   if (output.kind === 'done') return ': done';
   if (output.kind === 'busy' && 'holder' in output)
     return `: busy, ${String(output.holder)} holds the lock`;
-  if (output.kind === 'failed' && 'fault' in output) return `: ${problemOf(output.fault)}`;
+  if (output.kind === 'failed' && 'fault' in output) return `: ${errorMessageOf(output.fault)}`;
   if (output.kind !== 'refused' || !('refusal' in output)) return '';
   const { refusal } = output;
   if (typeof refusal !== 'object' || refusal === null) return ': refused';
@@ -127,7 +133,7 @@ function outcomeOf(output: unknown): string {
   return `: refused by ${'rule' in refusal ? String(refusal.rule) : 'a rule'}${sentence}`;
 }
 
-function problemOf(fault: unknown): string {
-  const isFault = typeof fault === 'object' && fault !== null && 'message' in fault;
-  return isFault ? String((fault as Fault).message) : 'unknown cause';
+function errorMessageOf(error: unknown): string {
+  const hasMessage = typeof error === 'object' && error !== null && 'message' in error;
+  return hasMessage ? String((error as ErrorInfo).message) : 'unknown cause';
 }

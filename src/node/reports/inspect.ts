@@ -1,4 +1,4 @@
-import { observerSentences } from '../../../machines/effects.ts';
+import { observerDescriptions } from '../../../machines/effects.ts';
 import type {
   InspectedActor,
   InspectReport,
@@ -120,7 +120,7 @@ export class Inspection {
     return [...this.#actors].map(([id, { src, atMs, reason }]) => ({
       id,
       src,
-      kind: src in observerSentences ? 'observer' : 'effect',
+      kind: src in observerDescriptions ? 'observer' : 'effect',
       chart: ownerOf(snapshot, id) ?? 'node',
       sinceMs: Math.max(0, nowMs - atMs),
       reason,

@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
-import { leftByOrder } from '../../../machines/membership/size.ts';
+import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
@@ -11,7 +11,7 @@ import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
-import type { News } from '../../runtime/news.ts';
+import type { LogEvent } from '../../runtime/news.ts';
 import { clusterEventReporter } from './cluster-news.ts';
 import { serviceEvents } from './service-news.ts';
 import { stuck } from './waiting-for.ts';
@@ -21,12 +21,12 @@ import { stuck } from './waiting-for.ts';
  */
 export function logSteps(
   log: Log,
-  backupOf: (entry: DriverEntry) => readonly News[] = () => [],
+  backupEventsOf: (entry: DriverEntry) => readonly LogEvent[] = () => [],
 ): (entry: DriverEntry) => void {
   let state = '';
   let decision = '';
-  let capped = '';
-  const [newsOf, serviceOf] = [clusterEventReporter(), serviceEvents()];
+  let lastCapMessage = '';
+  const [clusterEventsOf, serviceEventsOf] = [clusterEventReporter(), serviceEvents()];
   const isNewFailure = repeatedFailureFilter();
   /** The names of all members, removed ones included: their removal is still to be logged. */
   const members = new Set<string>();
@@ -48,8 +48,8 @@ export function logSteps(
       log[level]({ rule, decision: kind, ...path, ...help, facts }, sentence(reason));
     }
     decision = said;
-    const news = [...newsOf(entry), ...serviceOf(entry), ...backupOf(entry)];
-    for (const { level, sentence: said, ...fields } of news) log[level](fields, sentence(said));
+    const events = [...clusterEventsOf(entry), ...serviceEventsOf(entry), ...backupEventsOf(entry)];
+    for (const { level, sentence: said, ...fields } of events) log[level](fields, sentence(said));
     const flag = event.type === 'xstate.done.actor.prepare' ? ignoredSizeMessage(context) : null;
     if (flag !== null) log.info({ rule: 'S25' }, flag);
     const next = statePath(value);
@@ -68,8 +68,8 @@ export function logSteps(
     const isNew = isNewFailure(entry);
     if (event.type.startsWith('xstate.error.actor.') && !snapshot.matches('failed')) {
       const fault = event['error'];
-      const isOfDisk = snapshot.matches('awaitingDisk') && context.fault !== null;
-      const what = isOfDisk ? `will retry: ${context.fault.message}` : messageOf(fault);
+      const isDiskError = snapshot.matches('awaitingDisk') && context.fault !== null;
+      const what = isDiskError ? `will retry: ${context.fault.message}` : messageOf(fault);
       const message = `Operation ${event.type.split('.').at(-1)} failed. ${sentence(what)}`;
       log[isNew ? 'warn' : 'debug']({ effect: event['actorId'], fault }, message);
     }
@@ -80,14 +80,17 @@ export function logSteps(
     const outcome = changeIn(event['output']);
     const effect = event['actorId'];
     if (!outcome) return;
-    const words = wordsOf(outcome, { effect, context });
+    const outcomeMessage = changeOutcomeMessage(outcome, { effect, context });
     // Only an operator can help before the hour is over (S14). The chart retries every minute.
     const isCapped =
       effect !== 'freeSpace' && outcome.kind === 'refused' && outcome.refusal.rule === 'S14';
-    const level = isCapped && words !== capped ? 'warn' : 'info';
+    const level = isCapped && outcomeMessage !== lastCapMessage ? 'warn' : 'info';
     // A pause may last for days, and has its own hourly reminder.
-    log['isPaused' in outcome && level === 'info' ? 'debug' : level]({ effect, outcome }, words);
-    capped = isCapped ? words : '';
+    log['isPaused' in outcome && level === 'info' ? 'debug' : level](
+      { effect, outcome },
+      outcomeMessage,
+    );
+    lastCapMessage = isCapped ? outcomeMessage : '';
   };
 }
 
@@ -99,7 +102,7 @@ function logExit(log: Log, snapshot: NodeSnapshot, sentence: (text: string) => s
   const { lastExit, identity } = snapshot.context;
   if (lastExit === null) return;
   const { kind } = lastExit;
-  if (kind === 'removed-from-cluster' && leftByOrder({ id: identity.memberId }, identity)) {
+  if (kind === 'removed-from-cluster' && leftOnRequest({ id: identity.memberId }, identity)) {
     log.info({ kind }, 'This member left the cluster as requested.');
   } else if (snapshot.matches({ active: { running: { etcd: 'obstructed' } } })) {
     const text = `${sentence(lastExit.sentence)} etcd stays down until this is fixed.`;
@@ -122,18 +125,18 @@ const remindEveryMs = 3_600_000;
  * fails with the same message is logged again only as an occasional reminder.
  */
 function repeatedFailureFilter(): (entry: DriverEntry) => boolean {
-  const told = new Map<string, { readonly message: string; readonly atMs: number }>();
+  const logged = new Map<string, { readonly message: string; readonly atMs: number }>();
   return ({ event, atMs }) => {
     const { id, hasFailed } = actorEndOf(event.type) ?? {};
     if (id === undefined) return false;
     if (!hasFailed) {
-      told.delete(id);
+      logged.delete(id);
       return false;
     }
     const message = messageOf(event['error']);
-    const last = told.get(id);
+    const last = logged.get(id);
     if (last?.message === message && atMs - last.atMs < remindEveryMs) return false;
-    told.set(id, { message, atMs });
+    logged.set(id, { message, atMs });
     return true;
   };
 }
@@ -153,8 +156,8 @@ function ignoredSizeMessage({ settings, identity }: NodeContext): string | null 
 /** Adds a full stop, and capitalizes the text unless it begins with a name. */
 function asSentence(text: string, names: readonly string[]): string {
   const [first = ''] = text.split(/[ ,:’]/, 1);
-  const begun = names.includes(first) ? text : text.charAt(0).toUpperCase() + text.slice(1);
-  return begun.endsWith('.') ? begun : `${begun}.`;
+  const capitalized = names.includes(first) ? text : text.charAt(0).toUpperCase() + text.slice(1);
+  return capitalized.endsWith('.') ? capitalized : `${capitalized}.`;
 }
 
 function namesIn({ identity, peers, strangers }: NodeContext): readonly string[] {
@@ -163,8 +166,8 @@ function namesIn({ identity, peers, strangers }: NodeContext): readonly string[]
 }
 
 function messageOf(fault: unknown): string {
-  const isFault = typeof fault === 'object' && fault !== null && 'message' in fault;
-  return isFault ? String(fault.message) : 'the cause is unknown';
+  const hasMessage = typeof fault === 'object' && fault !== null && 'message' in fault;
+  return hasMessage ? String(fault.message) : 'the cause is unknown';
 }
 
 function changeIn(output: unknown): ChangeOutcome | null {
@@ -191,7 +194,7 @@ function reasonIn(outcome: ChangeOutcome): string {
  * Returns the log message for the outcome of a change. A lock outlives an interrupted attempt, so
  * the message says if it is this node's own.
  */
-function wordsOf(
+function changeOutcomeMessage(
   outcome: ChangeOutcome,
   { effect, context }: { readonly effect: unknown; readonly context: NodeContext },
 ): string {

@@ -4,7 +4,7 @@ import { joinWithAnd } from '../../../machines/in-series.ts';
 import { logFor } from '../../../machines/member/own-log.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
 import { isNodeOfReportedMember } from '../../../machines/membership/untended.ts';
-import { lineageHere } from '../../../machines/node/identities.ts';
+import { localLineage } from '../../../machines/node/identities.ts';
 import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts';
 import { adviseOnDamage } from '../../../machines/recovery/damage-advice.ts';
 import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
@@ -12,20 +12,20 @@ import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
-import { witnessesNow } from './witnesses.ts';
+import { plausibleWitnesses } from './witnesses.ts';
 
 /**
  * Explains why this node has no quorum: because of its own etcd or of the whole cluster. Null
  * unless quorum is lost.
  */
-export function withoutQuorum(snapshot: NodeSnapshot): WaitReport | null {
+export function quorumWait(snapshot: NodeSnapshot): WaitReport | null {
   if (!snapshot.matches({ active: { running: { quorum: 'lost' } } })) return null;
   const { context } = snapshot;
   return (
-    atOldAddress(context) ??
+    movedAddressWait(context) ??
     localEtcdWithoutQuorum(context) ??
     quorumLostToDamage(context) ??
-    withoutMajority(context)
+    noMajorityWait(context)
   );
 }
 
@@ -40,35 +40,38 @@ function quorumLostToDamage(context: NodeContext): WaitReport | null {
  * Explains a loss of quorum after this member's address changed. It is enough for one member to
  * return to its old address: the member list is then updated with the others' new addresses.
  */
-function atOldAddress({ identity: { movedFrom }, peers }: NodeContext): WaitReport | null {
+function movedAddressWait({ identity: { movedFrom }, peers }: NodeContext): WaitReport | null {
   if (movedFrom === undefined) return null;
   const host = new URL(movedFrom).hostname;
-  const heir = peers.find(
+  const addressHolder = peers.find(
     ({ liveness, peerUrl }) => liveness === 'alive' && isSameAddress(peerUrl, movedFrom),
   );
-  const way =
-    heir === undefined
+  const remedy =
+    addressHolder === undefined
       ? `run "ip addr add ${host} dev INTERFACE" here, and restart only this node with --host ${host}`
-      : `swap the addresses of this machine and ${heir.name}, which has ${host} now, and restart both`;
+      : `swap the addresses of this machine and ${addressHolder.name}, which has ${host} now, and restart both`;
   return {
     rule: 'S10',
     sentence:
       'quorum is lost, and the other members still expect this member at its old address ' +
       `${movedFrom}`,
-    ...advise(takeAction('repair-network', `If the addresses of all nodes have changed, ${way}.`)),
+    ...advise(
+      takeAction('repair-network', `If the addresses of all nodes have changed, ${remedy}.`),
+    ),
   };
 }
 
 /** Explains a problem of the local etcd while the cluster has quorum and needs no recovery. */
 function localEtcdWithoutQuorum(context: NodeContext): WaitReport | null {
-  const witnesses = witnessesNow(context);
+  const witnesses = plausibleWitnesses(context);
   if (witnesses.length === 0) return null;
   const sentence =
-    `${ownTrouble(context)}. ` + `The cluster still has quorum, according to ${namesOf(witnesses)}`;
+    `${localEtcdProblem(context)}. ` +
+    `The cluster still has quorum, according to ${namesOf(witnesses)}`;
   return { rule: null, sentence, command: null };
 }
 
-function ownTrouble(context: NodeContext): string {
+function localEtcdProblem(context: NodeContext): string {
   const { hasServed, hangExcuse } = context;
   if (ownStatus(context) !== null) {
     return 'etcd on this node cannot reach its peers, and will catch up once it can';
@@ -86,92 +89,94 @@ function ownTrouble(context: NodeContext): string {
 export function permanentQuorumLoss(
   snapshot: NodeSnapshot,
 ): (WaitReport & { readonly command: string }) | null {
-  const wait = withoutQuorum(snapshot);
+  const wait = quorumWait(snapshot);
   const command = wait?.command ?? null;
   if (wait === null || command === null) return null;
   const { context } = snapshot;
   if (quorumLostToDamage(context) !== null) return { ...wait, command };
-  const seen = votersSeen(context);
+  const seen = observedVoters(context);
   const listed = context.data.kind === 'readable' ? (context.data.members ?? []) : [];
   const { length: voters } = seen ?? listed;
-  const { length: emptied } =
+  const { length: wiped } =
     seen === null
       ? listed.filter((voter) =>
-          withoutData(context).some(({ peerUrl }) => isListedAt(voter, peerUrl)),
+          peersWithoutData(context).some(({ peerUrl }) => isListedAt(voter, peerUrl)),
         )
-      : emptiedOf(seen, context);
-  return voters > 0 && voters - emptied < quorumOf(voters) ? { ...wait, command } : null;
+      : wipedVoters(seen, context);
+  return voters > 0 && voters - wiped < quorumOf(voters) ? { ...wait, command } : null;
 }
 
 /** Returns the voters as last observed. Null if etcd has not listed them since it started. */
-function votersSeen(context: NodeContext): readonly MemberReport[] | null {
+function observedVoters(context: NodeContext): readonly MemberReport[] | null {
   const members = memberReports(context, context.observedAtMs ?? 0);
   const voters = members.filter(({ learner }) => !learner);
   return context.hasServed && voters.length > 0 ? voters : null;
 }
 
-function emptiedOf(voters: readonly MemberReport[], context: NodeContext) {
-  return voters.filter((voter) => voter.health === 'unhealthy' && isEmptied(voter, context));
+function wipedVoters(voters: readonly MemberReport[], context: NodeContext) {
+  return voters.filter((voter) => voter.health === 'unhealthy' && isWiped(voter, context));
 }
 
-function withoutMajority(context: NodeContext): WaitReport {
-  const voters = votersSeen(context);
-  if (voters === null) return withoutMembers(context);
-  const silent = voters.filter(({ health }) => health === 'unhealthy');
-  const answering = voters.filter((voter) => !silent.includes(voter));
+function noMajorityWait(context: NodeContext): WaitReport {
+  const voters = observedVoters(context);
+  if (voters === null) return unknownMembersWait(context);
+  const unreachable = voters.filter(({ health }) => health === 'unhealthy');
+  const reachable = voters.filter((voter) => !unreachable.includes(voter));
   const needed = quorumOf(voters.length);
-  if (answering.length >= needed) {
+  if (reachable.length >= needed) {
     const sentence =
-      `quorum is lost, although enough voters respond (${namesOf(answering)}). Quorum returns ` +
+      `quorum is lost, although enough voters respond (${namesOf(reachable)}). Quorum returns ` +
       'when they can reach each other and elect a leader';
     return { rule: 'S10', sentence, command: null };
   }
-  const emptied = emptiedOf(voters, context);
-  if (voters.length - emptied.length < needed) {
-    const count = `${answering.length} of ${voters.length} voters reachable`;
+  const wiped = wipedVoters(voters, context);
+  if (voters.length - wiped.length < needed) {
+    const count = `${reachable.length} of ${voters.length} voters reachable`;
     return {
       rule: 'S10',
       sentence:
         `quorum is lost: ${count}, ${needed} needed. It will not return automatically, because ` +
-        `${namesOf(emptied)} came back without data`,
+        `${namesOf(wiped)} came back without data`,
       command: null,
       ...(mayRebuild(context) && advise(runCommand(['recover']))),
     };
   }
-  const tended = silent.filter((voter) => isTended(voter, context));
-  const missing = needed - answering.length;
-  const heard = answering.length === 0 ? '' : ` (${namesOf(answering)})`;
-  const away = silent.filter((voter) => !emptied.includes(voter));
-  const awaited = awaitedVoters(missing, away);
+  const supervised = unreachable.filter((voter) => isSupervised(voter, context));
+  const missing = needed - reachable.length;
+  const reachableNames = reachable.length === 0 ? '' : ` (${namesOf(reachable)})`;
+  const down = unreachable.filter((voter) => !wiped.includes(voter));
+  const awaited = awaitedVoters(missing, down);
   const seen =
-    tended.length === 0 ? '' : `. e2d is running on ${namesOf(tended)}, and is handling etcd there`;
+    supervised.length === 0
+      ? ''
+      : `. e2d is running on ${namesOf(supervised)}, and is handling etcd there`;
   return {
     rule: 'S10',
     sentence:
-      `quorum is lost: ${answering.length} of ${voters.length} voters reachable${heard}, ` +
+      `quorum is lost: ${reachable.length} of ${voters.length} voters reachable${reachableNames}, ` +
       `${needed} needed. Quorum returns automatically when ${awaited} back${seen}`,
     command: null,
-    ...recovery(context, answering.length + tended.length, voters.length),
+    ...recoveryAdvice(context, reachable.length + supervised.length, voters.length),
   };
 }
 
 /** Returns `b is`, `b or c is`, `b and c are` or `2 of b, c and d are`. */
-function awaitedVoters(missing: number, away: readonly MemberReport[]): string {
-  if (missing === 1) return `${away.map((voter) => namesOf([voter])).join(' or ')} is`;
-  return `${missing === away.length ? '' : `${missing} of `}${namesOf(away)} are`;
+function awaitedVoters(missing: number, down: readonly MemberReport[]): string {
+  if (missing === 1) return `${down.map((voter) => namesOf([voter])).join(' or ')} is`;
+  return `${missing === down.length ? '' : `${missing} of `}${namesOf(down)} are`;
 }
 
 /**
  * Explains a loss of quorum when the members are unknown. An etcd that started without a majority
  * does not even list them.
  */
-function withoutMembers(context: NodeContext): WaitReport {
+function unknownMembersWait(context: NodeContext): WaitReport {
   const { data, identity } = context;
   const listed = data.kind === 'readable' ? data.members?.length : undefined;
   const voters = listed ?? identity.requiredSize;
-  const present = 1 + comingBack(context).length;
-  const advice = recovery(context, present, voters);
-  const isFull = present + withoutData(context).length >= voters;
+  const present = 1 + returningPeers(context).length;
+  const advice = recoveryAdvice(context, present, voters);
+  const isFull = present + peersWithoutData(context).length >= voters;
   return {
     rule: 'S10',
     sentence:
@@ -192,24 +197,24 @@ function withoutMembers(context: NodeContext): WaitReport {
 function describeUnseenMembers({ data, identity, peers }: NodeContext): string {
   const listed = data.kind === 'readable' ? (data.members ?? []) : [];
   const urls = listed.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
-  const unheard = urls.filter(
+  const unseen = urls.filter(
     (url) => ![identity, ...peers].some(({ peerUrl }) => isSameAddress(peerUrl, url)),
   );
-  if (unheard.length === 0) return '';
-  const members = unheard.length === 1 ? 'member' : 'members';
-  return `; no contact with the ${members} at ${joinWithAnd(unheard)}`;
+  if (unseen.length === 0) return '';
+  const members = unseen.length === 1 ? 'member' : 'members';
+  return `; no contact with the ${members} at ${joinWithAnd(unseen)}`;
 }
 
 /** Describes the other nodes as gossip shows them: `; b is up with data; c is unreachable`. */
 export function describeOtherNodes(context: NodeContext): string {
-  const away = context.peers.filter(({ liveness }) => liveness !== 'alive');
+  const down = context.peers.filter(({ liveness }) => liveness !== 'alive');
   const groups = [
-    [comingBack(context), 'up with data'],
-    [withoutData(context), 'up without data'],
+    [returningPeers(context), 'up with data'],
+    [peersWithoutData(context), 'up without data'],
     [context.peers.filter(isDamaged), 'up with damaged data'],
     [context.peers.filter(isRemoved), 'up, but removed from the cluster'],
     [context.peers.filter(isCopy), 'up with a copied disk, which e2d will not start'],
-    [away, 'unreachable'],
+    [down, 'unreachable'],
   ] as const;
   return groups
     .filter(([peers]) => peers.length > 0)
@@ -221,7 +226,7 @@ export function describeOtherNodes(context: NodeContext): string {
  * Returns the advice to run `e2d recover`, but only if it would be accepted and no majority is
  * returning automatically. Otherwise null.
  */
-function recovery(context: NodeContext, present: number, voters: number): Advice | null {
+function recoveryAdvice(context: NodeContext, present: number, voters: number): Advice | null {
   return present < quorumOf(voters) && mayRebuild(context)
     ? advise(
         takeAction(
@@ -234,7 +239,7 @@ function recovery(context: NodeContext, present: number, voters: number): Advice
 }
 
 function mayRebuild(context: NodeContext): boolean {
-  const lineage = lineageHere(context);
+  const lineage = localLineage(context);
   return refuseRestoreRequest(context, { kind: 'rebuild', snapshotId: null, lineage }) === null;
 }
 
@@ -242,23 +247,23 @@ function mayRebuild(context: NodeContext): boolean {
  * Returns true if a voter's machine is up but has lost its data. If a majority is in that state,
  * quorum never returns.
  */
-function isEmptied(voter: MemberReport, context: NodeContext): boolean {
-  return withoutData(context).some((peer) => isNodeOfReportedMember(peer, voter));
+function isWiped(voter: MemberReport, context: NodeContext): boolean {
+  return peersWithoutData(context).some((peer) => isNodeOfReportedMember(peer, voter));
 }
 
-function withoutData({ peers }: NodeContext): readonly Peer[] {
+function peersWithoutData({ peers }: NodeContext): readonly Peer[] {
   return peers.filter(
     ({ liveness, data }) => liveness === 'alive' && (data === 'none' || data === 'lost'),
   );
 }
 
-function isTended(voter: MemberReport, context: NodeContext): boolean {
+function isSupervised(voter: MemberReport, context: NodeContext): boolean {
   if (voter.id === context.identity.memberId) return true;
-  return comingBack(context).some((peer) => isNodeOfReportedMember(peer, voter));
+  return returningPeers(context).some((peer) => isNodeOfReportedMember(peer, voter));
 }
 
 /** Returns the nodes that are up with their data, and will start etcd automatically. */
-function comingBack({ peers, identity }: NodeContext): readonly Peer[] {
+function returningPeers({ peers, identity }: NodeContext): readonly Peer[] {
   return peers.filter(
     (peer) =>
       peer.liveness === 'alive' &&

@@ -35,7 +35,7 @@ export function metricsText(report: StatusReport | null): string {
     report === null
       ? []
       : [...nodeGauges(report), certificateGauge(report), ...snapshotGauges(report)];
-  return [up, ...gauges.map((one) => ofCluster(one, report?.cluster.id ?? null))]
+  return [up, ...gauges.map((one) => withClusterLabel(one, report?.cluster.id ?? null))]
     .filter(({ samples }) => samples.length > 0)
     .map(textOf)
     .join('');
@@ -58,17 +58,17 @@ function waitingGauge(value: number): Gauge {
  * Adds the cluster label to each sample. A collector may scrape several clusters in one job, and a
  * healthy cluster must not hide another's problems.
  */
-function ofCluster(one: Gauge, cluster: string | null): Gauge {
+function withClusterLabel(one: Gauge, cluster: string | null): Gauge {
   if (cluster === null) return one;
-  const named = ({ labels, value }: Sample) => ({ labels: { ...labels, cluster }, value });
-  return { ...one, samples: one.samples.map(named) };
+  const labelled = ({ labels, value }: Sample) => ({ labels: { ...labels, cluster }, value });
+  return { ...one, samples: one.samples.map(labelled) };
 }
 
 function nodeGauges(report: StatusReport): readonly Gauge[] {
   const { node, quorum, cluster, leader, members, safeToStopOne, waitingFor, warnings } = report;
-  const count = (those: readonly MemberReport[]) => [
-    { labels: { role: 'voter' }, value: those.filter(({ learner }) => !learner).length },
-    { labels: { role: 'learner' }, value: those.filter(({ learner }) => learner).length },
+  const count = (subset: readonly MemberReport[]) => [
+    { labels: { role: 'voter' }, value: subset.filter(({ learner }) => !learner).length },
+    { labels: { role: 'learner' }, value: subset.filter(({ learner }) => learner).length },
   ];
   const healthy = members.filter(({ health }) => health === 'healthy');
   const known = members.length > 0;
@@ -319,13 +319,13 @@ function changesGauges({ changes }: SnapshotReport): readonly Gauge[] {
 }
 
 function restoreTestGauges({ proof, proofOverdue }: SnapshotReport): readonly Gauge[] {
-  const isProven = proof?.outcome === 'proven';
-  const rto = isProven ? proof.rtoSeconds : null;
+  const isVerified = proof?.outcome === 'proven';
+  const rto = isVerified ? proof.rtoSeconds : null;
   return [
     gauge(
       'e2d_snapshot_proven_age_seconds',
       'Age of the last restore test. Absent unless it passed.',
-      isProven ? seconds(proof.ageMs) : null,
+      isVerified ? seconds(proof.ageMs) : null,
     ),
     gauge('e2d_snapshot_proven_rto_seconds', 'Restore duration in the last restore test.', rto),
     gauge(
@@ -353,9 +353,9 @@ function info(name: string, help: string, labels: Readonly<Record<string, string
 function oneOf(
   name: string,
   help: string,
-  [states, is]: readonly [readonly string[], string],
+  [states, current]: readonly [readonly string[], string],
 ): Gauge {
-  const samples = states.map((state) => ({ labels: { state }, value: Number(state === is) }));
+  const samples = states.map((state) => ({ labels: { state }, value: Number(state === current) }));
   return { name, help, samples };
 }
 

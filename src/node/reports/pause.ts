@@ -1,14 +1,17 @@
 import type { NodeContext } from '../../../machines/context.ts';
-import { pauseSeen } from '../../../machines/member/status.ts';
-import { byWhom, howLong } from '../../../machines/membership/refuse-paused.ts';
+import { observedPause } from '../../../machines/member/status.ts';
+import {
+  describePauseAuthor,
+  describePauseDuration,
+} from '../../../machines/membership/refuse-paused.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { wholeSeconds } from '../../backup/reports/snapshot-status.ts';
+import { formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
-import type { News } from '../../runtime/news.ts';
+import type { LogEvent } from '../../runtime/news.ts';
 
 /** Returns the pause for a report. The field is absent if the pause state is unknown. */
 export function pauseReport(context: NodeContext, nowMs: number): Pick<StatusReport, 'pause'> {
-  const pause = pauseSeen(context);
+  const pause = observedPause(context);
   if (pause === undefined) return {};
   if (pause === null) return { pause };
   const { untilMs, ...told } = pause;
@@ -19,7 +22,9 @@ export function pauseReport(context: NodeContext, nowMs: number): Pick<StatusRep
 const remindEveryMs = 3_600_000;
 
 /** Reports when the cluster is paused, again every hour, and when it is resumed. */
-export function pauseEvents(): (step: Pick<DriverEntry, 'atMs' | 'snapshot'>) => readonly News[] {
+export function pauseEvents(): (
+  step: Pick<DriverEntry, 'atMs' | 'snapshot'>,
+) => readonly LogEvent[] {
   let told: { readonly words: string; readonly atMs: number } | null = null;
   return ({ atMs, snapshot: { context } }) => {
     const { pause } = pauseReport(context, atMs);
@@ -30,10 +35,10 @@ export function pauseEvents(): (step: Pick<DriverEntry, 'atMs' | 'snapshot'>) =>
       const sentence = 'the maintenance pause has ended, and e2d manages the cluster again';
       return [{ level: 'warn', news: 'cluster.resumed', rule: 'S14', sentence }];
     }
-    const words = byWhom(pause);
+    const words = describePauseAuthor(pause);
     if (told?.words === words && atMs - told.atMs < remindEveryMs) return [];
     told = { words, atMs };
-    const paused = `the cluster is paused${howLong(pause, wholeSeconds)} ${words}`;
+    const paused = `the cluster is paused${describePauseDuration(pause, formatWholeSeconds)} ${words}`;
     const until = pause.isEndless ? 'until' : 'until the pause expires or';
     const sentence =
       `${paused}. e2d makes no changes and replaces no members ${until} you run ` +

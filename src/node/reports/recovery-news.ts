@@ -1,22 +1,22 @@
 import type { DriverEntry } from '../../runtime/driver.ts';
-import type { News } from '../../runtime/news.ts';
+import type { LogEvent } from '../../runtime/news.ts';
 import { permanentQuorumLoss } from './lost-quorum.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
 
 /** The condition must last this long, because a starting node may still report data. */
-const lastsMs = 5_000;
+const reportAfterMs = 5_000;
 
 /** Reports once that a lost quorum will not return automatically, with the remedy. */
-export function recoveryEvents(): (step: Step) => readonly News[] {
+export function recoveryEvents(): (step: Step) => readonly LogEvent[] {
   let sinceMs: number | null = null;
-  let isTold = false;
+  let isReported = false;
   return ({ atMs, snapshot }) => {
-    if (snapshot.matches({ active: { running: { quorum: 'held' } } })) isTold = false;
-    const wait = isTold ? null : permanentQuorumLoss(snapshot);
+    if (snapshot.matches({ active: { running: { quorum: 'held' } } })) isReported = false;
+    const wait = isReported ? null : permanentQuorumLoss(snapshot);
     sinceMs = wait === null ? null : (sinceMs ?? atMs);
-    if (wait === null || sinceMs === null || atMs - sinceMs < lastsMs) return [];
-    isTold = true;
+    if (wait === null || sinceMs === null || atMs - sinceMs < reportAfterMs) return [];
+    isReported = true;
     const { sentence, command: whatHelps } = wait;
     return [{ level: 'error', news: 'quorum.lost', rule: 'S10', whatHelps, sentence }];
   };

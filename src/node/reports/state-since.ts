@@ -1,4 +1,4 @@
-import type { Fault } from '../../../machines/facts.ts';
+import type { ErrorInfo } from '../../../machines/facts.ts';
 import { statePath, withoutRegions } from '../../../machines/state-path.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
 import type { StatusInputs } from './status.ts';
@@ -10,7 +10,7 @@ export class StateSince {
   /** The state as displayed, without its parallel regions, which may change more often. */
   #stage = { text: '', atMs: 0 };
   #quorum = { text: '', atMs: 0 };
-  #fault: { fault: Fault | null; atMs: number } = { fault: null, atMs: 0 };
+  #lastError: { fault: ErrorInfo | null; atMs: number } = { fault: null, atMs: 0 };
 
   constructor(now: () => number) {
     this.#now = now;
@@ -18,7 +18,7 @@ export class StateSince {
 
   note({ snapshot, atMs }: Pick<DriverEntry, 'snapshot' | 'atMs'>): void {
     const { fault } = snapshot.context;
-    if (fault !== this.#fault.fault) this.#fault = { fault, atMs };
+    if (fault !== this.#lastError.fault) this.#lastError = { fault, atMs };
     const state = statePath(snapshot.value);
     if (state === this.#state.text) return;
     this.#state = { text: state, atMs };
@@ -33,7 +33,7 @@ export class StateSince {
     return {
       stateSinceMs: this.#since(this.#stage.atMs),
       quorumSinceMs: this.#since(this.#quorum.atMs),
-      faultAgeMs: this.#since(this.#fault.atMs),
+      faultAgeMs: this.#since(this.#lastError.atMs),
     };
   }
 

@@ -29,10 +29,10 @@ import type {
 } from '../../../machines/status-report.ts';
 import {
   type BackupInputs,
+  formatWholeSeconds,
   olderPeersWarning,
   snapshotReport,
   snapshotWarnings,
-  wholeSeconds,
 } from '../../backup/reports/snapshot-status.ts';
 import { storeWarning } from '../../backup/reports/store-warning.ts';
 import type { Clock } from '../../clock/clock.ts';
@@ -44,7 +44,7 @@ import {
   skippedDefragmentations,
 } from '../../defrag/disk-space.ts';
 import { fragmentedWarning } from '../../defrag/report.ts';
-import { corruptWarning, shutOutWarning } from '../../member/corrupt-warning.ts';
+import { corruptWarning, writesBlockedWarning } from '../../member/corrupt-warning.ts';
 import { fallbackWarnings } from '../../member/fallback-warnings.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
 import type { GossipSearch } from '../../peers/peer-gossip.ts';
@@ -57,11 +57,11 @@ import {
   isStatusDenied,
   waitWithCause,
 } from './causes.ts';
-import { isStuck, outlookOf, type Reported } from './outlook.ts';
+import { isStuck, type OutlookInputs, outlookOf } from './outlook.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
-import { strangersWarning } from './strangers-warning.ts';
-import { witnessesNow } from './witnesses.ts';
+import { foreignNodesWarning } from './strangers-warning.ts';
+import { plausibleWitnesses } from './witnesses.ts';
 
 /** The inputs of a status report besides the chart itself. */
 export interface StatusInputs extends BackupInputs {
@@ -92,7 +92,9 @@ export interface StatusInputs extends BackupInputs {
 }
 
 /** Returns the cluster changes that were requested but are not complete. */
-function underWay(context: NodeContext): Pick<StatusReport['cluster'], 'wantedSize' | 'restarts'> {
+function pendingChanges(
+  context: NodeContext,
+): Pick<StatusReport['cluster'], 'wantedSize' | 'restarts'> {
   const { wantedSize } = context.identity;
   const restarts = restartsUnderWay(context);
   return {
@@ -140,14 +142,14 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     quorum: {
       state: quorum,
       sinceMs: inputs.quorumSinceMs,
-      witnesses: witnessesNow(context).map(({ name }) => name),
+      witnesses: plausibleWitnesses(context).map(({ name }) => name),
     },
     cluster: {
       id: status?.clusterId ?? known.clusterId,
       lineage: known.lineage,
       // Until the state dir has been read, only the flag is known.
       requiredSize: identity.requiredSize || context.settings.requiredSize,
-      ...underWay(context),
+      ...pendingChanges(context),
       successor: successorKnown(context),
     },
     ...pauseReport(context, inputs.clock.nowMs()),
@@ -173,7 +175,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
 function allWarnings(
   snapshot: NodeSnapshot,
   inputs: StatusInputs,
-  { snapshots, untended }: Pick<Reported, 'snapshots' | 'untended'>,
+  { snapshots, untended }: Pick<OutlookInputs, 'snapshots' | 'untended'>,
 ): readonly string[] {
   const all = [
     ...fallbackWarnings(snapshot.context),
@@ -187,9 +189,9 @@ function allWarnings(
     ),
     ...certificateWarnings(snapshot),
     ...snapshotWarnings(snapshots),
-    ...warningsOfPeers(snapshot.context),
+    ...peerWarnings(snapshot.context),
     ...inputs.warnings,
-    ...mildWarnings(snapshot.context, inputs),
+    ...minorWarnings(snapshot.context, inputs),
   ];
   return [...new Set(all)];
 }
@@ -220,8 +222,8 @@ function searchWarnings(
   { context, hasTag }: NodeSnapshot,
   { search }: StatusInputs,
 ): readonly string[] {
-  const isWithOthers = context.answer.kind !== 'silent' || witnessesNow(context).length > 0;
-  if (search === null || hasTag('serving') || isWithOthers) return [];
+  const hasPeerContact = context.answer.kind !== 'silent' || plausibleWitnesses(context).length > 0;
+  if (search === null || hasTag('serving') || hasPeerContact) return [];
   const { own, silent, seeksNobody } = search;
   if (silent.length > 0) {
     return [`no peer responds at ${joinWithAnd(silent)}. This node's gossip address is ${own}`];
@@ -234,7 +236,7 @@ function searchWarnings(
 /**
  * Returns warnings of problems that other nodes announce. "e2d status" on those nodes says more.
  */
-function warningsOfPeers({ peers }: NodeContext): readonly string[] {
+function peerWarnings({ peers }: NodeContext): readonly string[] {
   const alive = peers.filter(({ liveness }) => liveness === 'alive');
   return [
     ...alive
@@ -257,13 +259,13 @@ function warningsOfPeers({ peers }: NodeContext): readonly string[] {
 function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
   const { lastTurn, fault } = context.restart;
   const fileStoreError = context.certificates.fault;
-  const isOrdered =
+  const isRequested =
     context.identity.wantedSettings !== undefined || versionToCopyFor(context) !== null;
   const refused =
     etcdHasOutdatedCas(context) && lastTurn?.kind === 'refused' ? [lastTurn.refusal.sentence] : [];
   return [
     ...refused.map((sentence) => `etcd needs a restart to load the changed CAs, but ${sentence}`),
-    ...(fault === null || (fault.work === 'order' && !isOrdered)
+    ...(fault === null || (fault.work === 'order' && !isRequested)
       ? []
       : fault.work === 'order'
         ? [`this node cannot apply the desired settings or version: ${fault.message}`]
@@ -379,7 +381,7 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
     return { safe: false, reason: 'e2d cannot check the members without credentials' };
   }
   if (observation === null || !quorumIsHeld(context)) {
-    const witness = witnessesNow(context)[0];
+    const witness = plausibleWitnesses(context)[0];
     const reason =
       witness === undefined
         ? 'quorum is lost or unknown'
@@ -408,14 +410,14 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
 const failureShownForMs = 600_000;
 
 /** Returns warnings that need no immediate action. */
-function mildWarnings(context: NodeContext, { faultAgeMs }: StatusInputs): readonly string[] {
+function minorWarnings(context: NodeContext, { faultAgeMs }: StatusInputs): readonly string[] {
   const progress = tlsProgress(context);
   const fault =
     context.fault === null || faultAgeMs > failureShownForMs
       ? []
-      : [`last failure, ${wholeSeconds(faultAgeMs)} ago: ${context.fault.message}`];
-  const passing = [progress, olderPeersWarning(context)].filter((one) => one !== null);
-  return [...passing, ...strangersWarning(context), ...fault];
+      : [`last failure, ${formatWholeSeconds(faultAgeMs)} ago: ${context.fault.message}`];
+  const transient = [progress, olderPeersWarning(context)].filter((one) => one !== null);
+  return [...transient, ...foreignNodesWarning(context), ...fault];
 }
 
 function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly string[] {
@@ -431,7 +433,7 @@ function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly 
         `ignoring an unconfirmed rollback request that ${name} sent by gossip (rule S2): ` +
         `${problem}`,
     );
-  const standing = [corruptWarning, shutOutWarning, rivalWarning, olderCopyWarning]
+  const persistent = [corruptWarning, writesBlockedWarning, rivalWarning, olderCopyWarning]
     .concat([storeWarning, tlsMigrationBlocker, controlWarning])
     .map((warningOf) => warningOf(context))
     .filter((one) => one !== null);
@@ -439,7 +441,7 @@ function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly 
     ...skippedDefragmentations(context),
     ...lowDiskWarnings(context, inputs.diskFreeBytes ?? null),
   ];
-  return [...standing, ...room, ...disk, ...duplicateNodeWarnings(context), ...hang, ...claims];
+  return [...persistent, ...room, ...disk, ...duplicateNodeWarnings(context), ...hang, ...claims];
 }
 
 /**
@@ -472,10 +474,10 @@ function databaseSizeWarnings(
 
 /** S2: warns that the cluster serves, but writes that it has acknowledged may be missing. */
 function olderCopyWarning({ data, pid }: NodeContext): string | null {
-  const lacking = pid === null ? null : describeOlderCopy(data);
-  return lacking === null
+  const olderCopyText = pid === null ? null : describeOlderCopy(data);
+  return olderCopyText === null
     ? null
-    : `this node started although ${lacking}. Run "e2d snapshot list" to look for later writes`;
+    : `this node started although ${olderCopyText}. Run "e2d snapshot list" to look for later writes`;
 }
 
 /** S22: warns of nodes with the same node id: they are copies of one machine. */

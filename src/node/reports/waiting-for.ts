@@ -1,4 +1,4 @@
-import { liveDataFills, writesAreRefused } from '../../../machines/defrag/quota.ts';
+import { liveDataFillsQuota, writesAreRefused } from '../../../machines/defrag/quota.ts';
 import { isBoundByRollback, rollbackPlanStep } from '../../../machines/lifecycle/going-back.ts';
 import { clusterIsForeign } from '../../../machines/member/status.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
@@ -9,34 +9,34 @@ import {
   runCommand,
   takeAction,
 } from '../../../machines/remedy.ts';
-import { claimantOf } from '../../../machines/restore-requests/claims.ts';
+import { rollbackProposer } from '../../../machines/restore-requests/claims.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
-import { fullOfLiveData } from '../../defrag/database-news.ts';
-import { withoutQuorum } from './lost-quorum.ts';
+import { liveDataFullReport } from '../../defrag/database-news.ts';
+import { quorumWait } from './lost-quorum.ts';
 import { rivalWarning } from './rival-warning.ts';
 
 /** Returns what a node is waiting for, and the rule that requires it. Null if it is not waiting. */
 export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
   return (
-    undecided(snapshot) ??
-    unplanned(snapshot) ??
-    unrestored(snapshot) ??
-    refused(snapshot) ??
-    failing(snapshot) ??
+    decisionWait(snapshot) ??
+    bootstrapPlanWait(snapshot) ??
+    restoreWait(snapshot) ??
+    refusedChangeWait(snapshot) ??
+    failedChangeWait(snapshot) ??
     foreignEtcdWait(snapshot) ??
-    withoutQuorum(snapshot) ??
-    withoutSpace(snapshot) ??
-    withoutEtcd(snapshot) ??
-    withoutVote(snapshot) ??
+    quorumWait(snapshot) ??
+    fullDatabaseWait(snapshot) ??
+    etcdBackoffWait(snapshot) ??
+    learnerWait(snapshot) ??
     pendingRollbackWait(snapshot) ??
-    unableToGoBack(snapshot) ??
-    contested(snapshot) ??
+    rollbackFailureWait(snapshot) ??
+    rivalClusterWait(snapshot) ??
     stuck(snapshot)
   );
 }
 
-function undecided({ context: { decision }, hasTag }: NodeSnapshot): WaitReport | null {
+function decisionWait({ context: { decision }, hasTag }: NodeSnapshot): WaitReport | null {
   if (!hasTag('deciding') || decision === null || decision.kind === 'act') return null;
   const { rule, reason: sentence } = decision;
   if (decision.kind === 'refuse') return { rule, sentence, command: null };
@@ -44,14 +44,14 @@ function undecided({ context: { decision }, hasTag }: NodeSnapshot): WaitReport 
   return { rule, sentence, command, ...(remedies && { remedies }) };
 }
 
-function unplanned({ context }: NodeSnapshot): WaitReport | null {
+function bootstrapPlanWait({ context }: NodeSnapshot): WaitReport | null {
   const { planStep, launch, path } = context;
   if (planStep?.kind !== 'wait' || launch !== null || path !== 'bootstrap-new') return null;
-  return { rule: 'S7', sentence: planStep.reason, ...wayOut(context) };
+  return { rule: 'S7', sentence: planStep.reason, ...lostCoordinatorAdvice(context) };
 }
 
 /** Explains why a restore is not progressing: it waits for another node, or a step has failed. */
-function unrestored(snapshot: NodeSnapshot): WaitReport | null {
+function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
   const { planStep, fault, order, identity } = snapshot.context;
   if (snapshot.matches({ active: { restoringFromSnapshot: 'faltering' } })) {
     const isDropped = order?.kind === 'goBack' && identity.plan === null;
@@ -78,13 +78,13 @@ function unrestored(snapshot: NodeSnapshot): WaitReport | null {
   }
   const isAgreeing = snapshot.matches({ active: { restoringFromSnapshot: 'agreeing' } });
   if (!isAgreeing || planStep?.kind !== 'wait') return null;
-  return { rule: 'S4', sentence: planStep.reason, ...wayOut(snapshot.context) };
+  return { rule: 'S4', sentence: planStep.reason, ...lostCoordinatorAdvice(snapshot.context) };
 }
 
 /** S28: retrying does not help if the backup is damaged or incomplete. */
 function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitReport, 'remedies'> {
-  const isOfBackup = /^E2D_(SNAPSHOT_|CHAIN_BROKEN)/.test(fault?.code ?? '');
-  if (!isOfBackup || order?.kind === 'goBack') return {};
+  const isBackupError = /^E2D_(SNAPSHOT_|CHAIN_BROKEN)/.test(fault?.code ?? '');
+  if (!isBackupError || order?.kind === 'goBack') return {};
   const command = order?.kind === 'rebuild' ? 'e2d recover --source ID' : 'e2d restore ID';
   return {
     remedies: [
@@ -102,13 +102,16 @@ function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitRep
 }
 
 /** Returns the advice that frees a node from a plan whose coordinator is unreachable. */
-function wayOut({ identity, peers }: NodeSnapshot['context']): Advice | { readonly command: null } {
+function lostCoordinatorAdvice({
+  identity,
+  peers,
+}: NodeSnapshot['context']): Advice | { readonly command: null } {
   const { plan } = identity;
   const coordinator = plan?.stage === 'acknowledged' ? plan.plan.coordinator : identity.nodeId;
-  const isHere =
+  const isReachable =
     coordinator === identity.nodeId ||
     peers.some(({ nodeId, liveness }) => nodeId === coordinator && liveness === 'alive');
-  if (isHere) return { command: null };
+  if (isReachable) return { command: null };
   return advise(
     takeAction('start-members', 'Start the node that coordinates the plan.'),
     runCommand(['restore', '--call-off'], { when: 'If it is permanently lost' }),
@@ -119,7 +122,7 @@ function wayOut({ identity, peers }: NodeSnapshot['context']): Advice | { readon
  * Explains a refused change, but only while that change is still wanted. An old refusal explains
  * nothing (S24).
  */
-function refused(snapshot: NodeSnapshot): WaitReport | null {
+function refusedChangeWait(snapshot: NodeSnapshot): WaitReport | null {
   const { lastChange } = snapshot.context;
   if (lastChange?.kind !== 'refused') return null;
   const isCapped = snapshot.matches({ active: { running: { membership: 'capped' } } });
@@ -127,7 +130,10 @@ function refused(snapshot: NodeSnapshot): WaitReport | null {
   return { command: null, ...lastChange.refusal };
 }
 
-function failing({ context: { lastChange, decision }, hasTag }: NodeSnapshot): WaitReport | null {
+function failedChangeWait({
+  context: { lastChange, decision },
+  hasTag,
+}: NodeSnapshot): WaitReport | null {
   if (lastChange?.kind !== 'failed' || decision === null) return null;
   if (!hasTag('seeksAdmission')) return null;
   const sentence = `${decision.reason}; the last attempt failed: ${lastChange.fault.message}`;
@@ -144,19 +150,19 @@ function foreignEtcdWait({ context }: NodeSnapshot): WaitReport | null {
 }
 
 /** Explains a full database that e2d cannot shrink, for lack of disk space or of old data. */
-function withoutSpace(snapshot: NodeSnapshot): WaitReport | null {
+function fullDatabaseWait(snapshot: NodeSnapshot): WaitReport | null {
   const { space } = snapshot.context;
   const lowDisk = space?.kind === 'refused' && space.refusal.rule === 'S27' ? space.refusal : null;
   if (lowDisk !== null && writesAreRefused(snapshot.context)) {
     const sentence = `etcd refuses writes until its full database is defragmented, but there is ${lowDisk.sentence}`;
     return { command: null, ...lowDisk, sentence };
   }
-  return space?.kind === 'full' && liveDataFills(snapshot)
-    ? { rule: 'S14', ...fullOfLiveData(space) }
+  return space?.kind === 'full' && liveDataFillsQuota(snapshot)
+    ? { rule: 'S14', ...liveDataFullReport(space) }
     : null;
 }
 
-function withoutEtcd(snapshot: NodeSnapshot): WaitReport | null {
+function etcdBackoffWait(snapshot: NodeSnapshot): WaitReport | null {
   const { lastExit, failedStarts } = snapshot.context;
   const isDown = snapshot.matches({ active: { running: { etcd: 'backingOff' } } });
   if (!isDown || lastExit === null) return null;
@@ -166,7 +172,7 @@ function withoutEtcd(snapshot: NodeSnapshot): WaitReport | null {
   return { rule: 'S9', sentence, command: null };
 }
 
-function withoutVote(snapshot: NodeSnapshot): WaitReport | null {
+function learnerWait(snapshot: NodeSnapshot): WaitReport | null {
   const isLearner = (['learning', 'waitingToPromote'] as const).some((standing) =>
     snapshot.matches({ active: { running: { standing } } }),
   );
@@ -194,19 +200,19 @@ function pendingRollbackWait(snapshot: NodeSnapshot): WaitReport | null {
   return {
     rule: 'S4',
     sentence: `this node agreed to a rollback, and keeps serving until it starts: ${step.reason}`,
-    ...wayOut(snapshot.context),
+    ...lostCoordinatorAdvice(snapshot.context),
   };
 }
 
 /** Explains why this node delays a rollback that was requested on another node. */
-function unableToGoBack(snapshot: NodeSnapshot): WaitReport | null {
+function rollbackFailureWait(snapshot: NodeSnapshot): WaitReport | null {
   const { failedRestores, fault } = snapshot.context;
-  const orderer = claimantOf(snapshot.context);
-  if (!snapshot.matches({ active: 'running' }) || failedRestores === 0 || !orderer) return null;
+  const requester = rollbackProposer(snapshot.context);
+  if (!snapshot.matches({ active: 'running' }) || failedRestores === 0 || !requester) return null;
   return {
     rule: 'S4',
     sentence:
-      `a rollback was requested on ${orderer.name}, but this node could not prepare the ` +
+      `a rollback was requested on ${requester.name}, but this node could not prepare the ` +
       `snapshot. It keeps serving and will retry: ${fault?.message ?? 'unknown cause'}`,
     command: null,
   };
@@ -215,7 +221,7 @@ function unableToGoBack(snapshot: NodeSnapshot): WaitReport | null {
 /**
  * Explains what an operator must do about a rival cluster. Both clusters keep serving meanwhile.
  */
-function contested(snapshot: NodeSnapshot): WaitReport | null {
+function rivalClusterWait(snapshot: NodeSnapshot): WaitReport | null {
   const isContested = snapshot.matches({ active: { running: { succession: 'contested' } } });
   const sentence = isContested ? rivalWarning(snapshot.context) : null;
   const choose = takeAction(

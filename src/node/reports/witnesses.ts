@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
-import { quorumWitnesses } from '../../../machines/member/status.ts';
+import { peersReportingQuorum } from '../../../machines/member/status.ts';
 import { isNodeOfMember, quorumOf, votersOf } from '../../../machines/quorum.ts';
 
 /**
@@ -8,15 +8,15 @@ import { isNodeOfMember, quorumOf, votersOf } from '../../../machines/quorum.ts'
  * node's last announcement for seconds after its death, so the reports are ignored if too few
  * voters are reachable to form a quorum.
  */
-export function witnessesNow(context: NodeContext): readonly Peer[] {
+export function plausibleWitnesses(context: NodeContext): readonly Peer[] {
   const { observation, peers, identity } = context;
   const voters = votersOf(observation?.members ?? []);
-  const heard = voters.filter(
+  const reachable = voters.filter(
     (voter) =>
       voter.id !== identity.memberId &&
       (observation?.statuses[voter.id] !== undefined ||
         peers.some((peer) => peer.liveness === 'alive' && isNodeOfMember(peer, voter))),
   );
-  const mayBeTrue = voters.length === 0 || heard.length >= quorumOf(voters.length);
-  return mayBeTrue ? quorumWitnesses(context) : [];
+  const isPlausible = voters.length === 0 || reachable.length >= quorumOf(voters.length);
+  return isPlausible ? peersReportingQuorum(context) : [];
 }

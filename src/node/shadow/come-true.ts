@@ -5,22 +5,22 @@ import { hasSameUrls } from '../../../machines/tls-migration/listing.ts';
 import type { Timers } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 
-const lookEveryMs = 1_000;
+const pollIntervalMs = 1_000;
 
 /**
  * Waits until the world looks as if an effect had run, whoever caused that, so that the chart can
  * continue. `look` returns the effect's output at that point, and undefined before.
  */
 export async function awaitObservedEffect<Output>(
-  look: (signal: AbortSignal) => Promise<Output | undefined>,
+  check: (signal: AbortSignal) => Promise<Output | undefined>,
   {
     clock,
     signal,
-    everyMs = lookEveryMs,
+    everyMs = pollIntervalMs,
   }: { readonly clock: Timers; readonly signal: AbortSignal; readonly everyMs?: number },
 ): Promise<Output> {
   for (;;) {
-    const output = await look(signal);
+    const output = await check(signal);
     signal.throwIfAborted();
     if (output !== undefined) return output;
     await pause(everyMs, clock, signal);
@@ -28,7 +28,7 @@ export async function awaitObservedEffect<Output>(
 }
 
 /** Returns `done` if the member list shows the change, and `moot` if it is no longer needed. */
-export function shows(
+export function changeStatusIn(
   change: MembershipChange,
   { members }: Pick<MemberList, 'members'>,
 ): 'done' | 'moot' | null {
@@ -37,7 +37,7 @@ export function shows(
   }
   const member = members.find(({ id }) => id === change.memberId);
   if (change.kind === 'remove')
-    return member === undefined ? 'done' : removalIsMoot(change, member);
+    return member === undefined ? 'done' : removalIsObsolete(change, member);
   if (member === undefined) return 'moot';
   const isDone = {
     promote: !member.learner,
@@ -47,7 +47,7 @@ export function shows(
   return isDone ? 'done' : null;
 }
 
-function removalIsMoot(
+function removalIsObsolete(
   { ground }: Extract<MembershipChange, { kind: 'remove' }>,
   { learner }: Member,
 ): 'moot' | null {

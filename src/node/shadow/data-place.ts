@@ -2,12 +2,12 @@ import { mkdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import type { NodeConfig } from '../../config/node-config.ts';
-import { diskOf, findMissingDiskByMarks, type MissingDisk } from '../../disk/missing-disk.ts';
+import { diskOf, findMissingDiskByMarkers, type MissingDisk } from '../../disk/missing-disk.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../../etcd/data-dir/small-file.ts';
 
-const noteSchema = z.object({
+const locationSchema = z.object({
   dataDir: z.string(),
   mountPoint: z.string().nullable(),
   isApart: z.boolean(),
@@ -19,7 +19,7 @@ const noteSchema = z.object({
  * An observing e2d records the location of etcd's data in its own state dir. Otherwise data would
  * count as lost if its disk is mounted late, or if the other manager has moved it (S1).
  */
-export class DataPlace {
+export class DataLocation {
   readonly #dataDir: string;
   readonly #path: string;
 
@@ -48,10 +48,10 @@ export class DataPlace {
   /** Returns why an empty data dir does not prove that the data is lost, or null. */
   async findDoubt(): Promise<MissingDisk | null> {
     const text = await readSmallFile(this.#path).catch(() => '');
-    const note = noteSchema.safeParse(jsonOrNull(text)).data;
+    const note = locationSchema.safeParse(jsonOrNull(text)).data;
     if (note === undefined || note.dataDir !== this.#dataDir) return null;
     if (note.isHere)
-      return findMissingDiskByMarks(this.#dataDir, [{ mark: note, path: this.#path }]);
+      return findMissingDiskByMarkers(this.#dataDir, [{ mark: note, path: this.#path }]);
     const problem = `the data of the etcd that ran here was not in ${this.#dataDir}`;
     return { problem, remedy: dataDirRemedy };
   }

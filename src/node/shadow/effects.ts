@@ -1,16 +1,16 @@
 import { shouldDefragmentAutomatically } from '../../../machines/defrag/defragmentation.ts';
-import { effectSentences, type NodeEffects } from '../../../machines/effects.ts';
+import { effectDescriptions, type NodeEffects } from '../../../machines/effects.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
-import { endOf } from '../../clock/end-of.ts';
+import { rejectOnAbort } from '../../clock/end-of.ts';
 import { measureDatabases } from '../../defrag/defragment.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
-import { askMembers } from '../../etcd/membership/member-statuses.ts';
+import { queryMembers } from '../../etcd/membership/member-statuses.ts';
 import { reasonNotToKill } from '../../member/hung-etcd.ts';
 import { refuseOtherData } from '../../member/launch-own-etcd.ts';
 import { gossipEffects } from '../../peers/effects.ts';
 import type { Effects } from '../../runtime/driver.ts';
-import { awaitObservedEffect, shows, unreachableMemberIn } from './come-true.ts';
-import { judgeChange } from './judge-change.ts';
+import { awaitObservedEffect, changeStatusIn, unreachableMemberIn } from './come-true.ts';
+import { evaluateChange } from './judge-change.ts';
 import { prepareShadow } from './prepare-shadow.ts';
 import type { ShadowResources } from './shadow-host.ts';
 
@@ -25,22 +25,25 @@ export type OnProposedEffect = <Name extends keyof NodeEffects>(
  * has produced the same result, and then the chart continues. Any effect that is not listed here,
  * including a new one, does nothing and never completes.
  */
-export function createShadowEffects(resources: ShadowResources, onWish: OnProposedEffect): Effects {
-  const idle = Object.keys(effectSentences).map((name) => [
+export function createShadowEffects(
+  resources: ShadowResources,
+  onProposed: OnProposedEffect,
+): Effects {
+  const idle = Object.keys(effectDescriptions).map((name) => [
     name,
-    (_: unknown, signal: AbortSignal) => endOf(signal),
+    (_: unknown, signal: AbortSignal) => rejectOnAbort(signal),
   ]);
   return {
     ...(Object.fromEntries(idle) as Effects),
     ...bookkeepingEffects(resources),
     ...gossipEffects(resources),
-    ...observedEtcdEffects(resources, onWish),
-    ...observedMemberEffects(resources, onWish),
-    ...observedSpaceEffects(resources, onWish),
+    ...observedEtcdEffects(resources, onProposed),
+    ...observedMemberEffects(resources, onProposed),
+    ...observedSpaceEffects(resources, onProposed),
   };
 }
 
-type OwnNote =
+type BookkeepingEffect =
   | 'prepare'
   | 'writeIdentity'
   | 'rememberListing'
@@ -49,7 +52,7 @@ type OwnNote =
   | 'meetPeers';
 
 /** Bookkeeping effects, which write only the observer's own state or pretend to succeed. */
-function bookkeepingEffects(resources: ShadowResources): Pick<Effects, OwnNote> {
+function bookkeepingEffects(resources: ShadowResources): Pick<Effects, BookkeepingEffect> {
   const { host, own } = resources;
   return {
     prepare: (_, signal) => prepareShadow(resources, signal),
@@ -71,7 +74,7 @@ function bookkeepingEffects(resources: ShadowResources): Pick<Effects, OwnNote> 
 
 function observedEtcdEffects(
   resources: ShadowResources,
-  onWish: OnProposedEffect,
+  onProposed: OnProposedEffect,
 ): Pick<Effects, 'launchEtcd' | 'stopEtcd' | 'endHungEtcd'> {
   const { host, clock } = resources;
   return {
@@ -80,18 +83,18 @@ function observedEtcdEffects(
         async () => {
           const { kind } = await host.neighbour();
           if (kind !== 'gone') {
-            resources.etcd = await host.seeEtcd();
+            resources.etcd = await host.observedProcess();
             return { pid: resources.etcd.pid };
           }
           refuseOtherData(await host.surveyData(), request.premise);
-          onWish('launchEtcd', request);
+          onProposed('launchEtcd', request);
           return undefined;
         },
         { clock, signal },
       ),
     stopEtcd: async (request, signal) => {
       const hasServed = (await host.neighbour()).kind === 'answers';
-      onWish('stopEtcd', request);
+      onProposed('stopEtcd', request);
       const look = async () => {
         const { kind } = await host.neighbour();
         if (kind === 'answers' && !hasServed) throw new Error('etcd started responding');
@@ -101,9 +104,9 @@ function observedEtcdEffects(
     },
     endHungEtcd: async (request, signal) => {
       if ((await host.neighbour()).kind === 'gone') return { spared: 'etcd is not running' };
-      const excuse = reasonNotToKill(await host.vitalSigns(resources.etcd), request.hasServed);
-      if (excuse !== null) return { spared: excuse };
-      onWish('endHungEtcd', request);
+      const spareReason = reasonNotToKill(await host.vitalSigns(resources.etcd), request.hasServed);
+      if (spareReason !== null) return { spared: spareReason };
+      onProposed('endHungEtcd', request);
       const look = async () =>
         (await host.neighbour()).kind === 'answers'
           ? { spared: 'it is responding again' }
@@ -118,11 +121,11 @@ type Change = NodeEffects['changeMembership']['input']['change'];
 
 function observedMemberEffects(
   resources: ShadowResources,
-  onWish: OnProposedEffect,
+  onProposed: OnProposedEffect,
 ): Pick<Effects, 'addLearner' | 'replaceMember' | 'changeMembership'> {
   const { clock } = resources;
   /** Evaluates a change until it is allowed, and then waits for the other manager to make it. */
-  const wished = async (
+  const proposeChange = async (
     change: Change,
     request: Request,
     {
@@ -136,57 +139,57 @@ function observedMemberEffects(
     },
   ): Promise<ChangeOutcome> => {
     let isAllowed = false;
-    const judged = async () => {
+    const evaluate = async () => {
       const outcome = await look();
       if (outcome !== undefined || isAllowed) return outcome;
-      const verdict = await judgeChange(change, request, { resources, signal });
+      const verdict = await evaluateChange(change, request, { resources, signal });
       if (verdict.kind === 'refused' || verdict.kind === 'failed') return verdict;
       isAllowed = verdict.kind === 'allowed';
       if (isAllowed) tell();
       return undefined;
     };
-    return awaitObservedEffect(judged, { clock, signal });
+    return awaitObservedEffect(evaluate, { clock, signal });
   };
   return {
     addLearner: (request, signal) =>
-      wished({ kind: 'addLearner', peerUrl: request.peerUrl }, request, {
-        look: () => membershipHere(resources, signal),
-        tell: () => onWish('addLearner', request),
+      proposeChange({ kind: 'addLearner', peerUrl: request.peerUrl }, request, {
+        look: () => localMembership(resources, signal),
+        tell: () => onProposed('addLearner', request),
         signal,
       }),
     replaceMember: (request, signal) => {
       const { memberId, peerUrl } = request;
       const ground = { kind: 'sameAddress', peerUrl } as const;
-      return wished({ kind: 'remove', memberId, ground }, request, {
-        look: () => membershipHere(resources, signal),
-        tell: () => onWish('replaceMember', request),
+      return proposeChange({ kind: 'remove', memberId, ground }, request, {
+        look: () => localMembership(resources, signal),
+        tell: () => onProposed('replaceMember', request),
         signal,
       });
     },
     changeMembership: (request, signal) =>
-      wished(request.change, request, {
-        look: () => changeMade(resources, request, signal),
-        tell: () => onWish('changeMembership', request),
+      proposeChange(request.change, request, {
+        look: () => observedChangeOutcome(resources, request, signal),
+        tell: () => onProposed('changeMembership', request),
         signal,
       }),
   };
 }
 
 /** Returns the membership of an etcd that the other manager started here, or undefined if none. */
-async function membershipHere(
+async function localMembership(
   resources: ShadowResources,
   signal: AbortSignal,
 ): Promise<ChangeOutcome | undefined> {
   const { host, own } = resources;
   const neighbour = await host.neighbour();
   if (neighbour.kind !== 'answers') return undefined;
-  resources.etcd = await host.seeEtcd();
+  resources.etcd = await host.observedProcess();
   const list = await own.memberList({ signal, linearizable: false }).catch(() => null);
   return list === null ? undefined : { kind: 'done', ...list, memberId: neighbour.owner.memberId };
 }
 
 /** Returns the outcome of a membership change, or undefined while it is still pending. */
-async function changeMade(
+async function observedChangeOutcome(
   { endpoints }: ShadowResources,
   { change, endpoints: urls }: NodeEffects['changeMembership']['input'],
   signal: AbortSignal,
@@ -199,24 +202,24 @@ async function changeMade(
       .memberList(bounds)
       .catch(() => null);
     if (list === null) continue;
-    const shown = shows(change, list);
-    if (shown === 'done') return { kind: 'done', ...list, memberId };
-    const silent = list.members.filter(({ id }) => id === unreachableMemberIn(change));
-    const { statuses } = await askMembers({ ...list, members: silent }, endpoints, bounds);
-    const isMoot = shown === 'moot' || Object.keys(statuses).length > 0;
-    return isMoot ? { kind: 'failed', memberId, fault: backAgain } : undefined;
+    const changeStatus = changeStatusIn(change, list);
+    if (changeStatus === 'done') return { kind: 'done', ...list, memberId };
+    const unreachable = list.members.filter(({ id }) => id === unreachableMemberIn(change));
+    const { statuses } = await queryMembers({ ...list, members: unreachable }, endpoints, bounds);
+    const isObsolete = changeStatus === 'moot' || Object.keys(statuses).length > 0;
+    return isObsolete ? { kind: 'failed', memberId, fault: memberReturnedError } : undefined;
   }
   return undefined;
 }
 
-const backAgain = { code: 'overtaken', message: 'the member came back' };
+const memberReturnedError = { code: 'overtaken', message: 'the member came back' };
 
 function observedSpaceEffects(
   resources: ShadowResources,
-  onWish: OnProposedEffect,
+  onProposed: OnProposedEffect,
 ): Pick<Effects, 'freeSpace' | 'weighDefragmentation' | 'defragment'> {
   const { host, clock } = resources;
-  const weigh = async (signal: AbortSignal) =>
+  const findFragmented = async (signal: AbortSignal) =>
     (await measureDatabases(resources, signal)).filter(shouldDefragmentAutomatically);
   const isFull = async () => {
     const neighbour = await host.neighbour();
@@ -224,18 +227,18 @@ function observedSpaceEffects(
   };
   return {
     freeSpace: (request, signal) => {
-      onWish('freeSpace', request);
+      onProposed('freeSpace', request);
       const look = async () =>
         (await isFull()) ? undefined : ({ kind: 'made', keptRevisions: null } as const);
       return awaitObservedEffect(look, { clock, signal });
     },
-    weighDefragmentation: (_, signal) => weigh(signal),
+    weighDefragmentation: (_, signal) => findFragmented(signal),
     defragment: (request, signal) => {
-      onWish('defragment', request);
+      onProposed('defragment', request);
       const look = async () => {
-        const left = await weigh(signal);
-        const isOver = !left.some(({ memberId }) => request.memberIds.includes(memberId));
-        return isOver || (await isFull()) ? { members: [] } : undefined;
+        const remaining = await findFragmented(signal);
+        const isDone = !remaining.some(({ memberId }) => request.memberIds.includes(memberId));
+        return isDone || (await isFull()) ? { members: [] } : undefined;
       };
       return awaitObservedEffect(look, { clock, signal, everyMs: 60_000 });
     },

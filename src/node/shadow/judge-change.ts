@@ -1,12 +1,12 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
-import type { Fault } from '../../../machines/facts.ts';
+import type { ErrorInfo } from '../../../machines/facts.ts';
 import type { MembershipChange, RaftProgressPair } from '../../../machines/membership/evidence.ts';
 import { refuseChange } from '../../../machines/membership/refuse-change.ts';
 import type { Refusal } from '../../../machines/rules.ts';
-import { faultOf } from '../../etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../etcd/client/etcd-fault.ts';
 import { firstWithQuorum } from '../../etcd/client/quorum-of.ts';
 import { assumesMemberIsDead, observe } from '../../etcd/membership/change-membership.ts';
-import { boundsOf, leaderTimeoutMs } from '../../etcd/membership/locked-work.ts';
+import { leaderTimeoutMs, stepOptionsOf } from '../../etcd/membership/locked-work.ts';
 import { peersOf, type ReadOnlyNodeResources } from '../../runtime/resources.ts';
 
 /** A stand-in for the lock. An observing e2d takes no lock and has counted no changes. */
@@ -21,7 +21,7 @@ const unlocked = {
 export type Verdict =
   | { readonly kind: 'allowed' }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
-  | { readonly kind: 'failed'; readonly fault: Fault }
+  | { readonly kind: 'failed'; readonly fault: ErrorInfo }
   /**
    * Nothing was written since the member stopped answering, so it is unknown whether it follows.
    */
@@ -36,7 +36,7 @@ type Request = Pick<
  * Checks a change against the rules with fresh evidence, as e2d does before making one. An active
  * e2d first writes an entry to see who replicates it. An observing e2d must wait for other writers.
  */
-export async function judgeChange(
+export async function evaluateChange(
   change: MembershipChange,
   { requiredSize, policy, endpoints: urls, clusterId }: Request,
   {
@@ -45,26 +45,26 @@ export async function judgeChange(
   }: { readonly resources: ReadOnlyNodeResources; readonly signal: AbortSignal },
 ): Promise<Verdict> {
   const { endpoints, gossip, config, clock } = resources;
-  const among = urls.map((url) => endpoints.at(url));
+  const candidates = urls.map((url) => endpoints.at(url));
   try {
-    const endpoint = await firstWithQuorum(clusterId, among, {
+    const endpoint = await firstWithQuorum(clusterId, candidates, {
       signal,
       timeoutMs: leaderTimeoutMs,
     });
     const nodeName = gossip?.name ?? config.host;
     const peers = () => peersOf(resources);
     const deps = { endpoint, endpoints, peers, requiredSize, policy, nodeName, clock, signal };
-    const work = { deps, lock: unlocked, bounds: boundsOf(deps) };
+    const work = { deps, lock: unlocked, bounds: stepOptionsOf(deps) };
     const { evidence } = await observe(work, { asksRaft: assumesMemberIsDead(change) });
     const refusal = refuseChange(change, evidence, policy);
     if (refusal === null) return { kind: 'allowed' };
     const { raft, statuses } = evidence;
-    const written = raft && afterOneWrite(raft, Object.keys(statuses));
+    const simulated = raft && afterOneWrite(raft, Object.keys(statuses));
     const mayBeAllowed =
-      written !== null && refuseChange(change, { ...evidence, raft: written }, policy) === null;
+      simulated !== null && refuseChange(change, { ...evidence, raft: simulated }, policy) === null;
     return mayBeAllowed ? { kind: 'undecided' } : { kind: 'refused', refusal };
   } catch (problem) {
-    return { kind: 'failed', fault: faultOf(problem) };
+    return { kind: 'failed', fault: plainErrorOf(problem) };
   }
 }
 
@@ -74,13 +74,13 @@ export async function judgeChange(
  */
 export function afterOneWrite(
   { first, second }: RaftProgressPair,
-  answering: readonly string[],
+  responding: readonly string[],
 ): RaftProgressPair | null {
   if (second.commit > first.commit) return null;
   const commit = second.commit + 1;
   const match = Object.entries(second.match).map(([id, index]) => [
     id,
-    answering.includes(id) ? commit : index,
+    responding.includes(id) ? commit : index,
   ]);
   return { first: { ...first, commit }, second: { commit, match: Object.fromEntries(match) } };
 }

@@ -1,11 +1,11 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
 
 /** The etcd states in which an active e2d would be starting etcd. */
-const starts = ['launching', 'backingOff'];
+const startingStates = ['launching', 'backingOff'];
 
 /** Adjusts an observing e2d's report to say that it does not start a missing etcd. */
-export function withMissedEtcd(report: StatusReport): StatusReport {
-  if (!starts.includes(report.etcd.state)) return report;
+export function withEtcdNotStarted(report: StatusReport): StatusReport {
+  if (!startingStates.includes(report.etcd.state)) return report;
   return {
     ...report,
     etcd: { ...report.etcd, state: 'stopped' },

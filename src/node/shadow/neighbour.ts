@@ -12,7 +12,7 @@ import { toEtcdFault } from '../../etcd/client/etcd-fault.ts';
 import { abortable$, repeatProbe$ } from '../../etcd/probes/repeat-probe.ts';
 
 /** The state of the etcd that another manager runs on this machine, from a probe of its address. */
-export type Neighbour =
+export type ObservedEtcd =
   /** Nothing listens at the address. */
   | { readonly kind: 'gone' }
   /** Something may be listening, but does not identify itself. */
@@ -28,39 +28,39 @@ export type Neighbour =
       readonly isFull: boolean;
     };
 
-const lookEveryMs = 1_000;
-const answersWithinMs = 1_000;
+const probeIntervalMs = 1_000;
+const statusTimeoutMs = 1_000;
 /** Probes slow down after repeated rejections, because etcd logs each failed connection. */
 const persistentRejection = { afterLooks: 3, lookEveryMs: 30_000 };
 
 /** Probes repeatedly while there are subscribers. A late subscriber gets the latest result. */
-export function neighbourAt$(
+export function observedEtcd$(
   endpoint: Pick<EtcdEndpoint, 'url' | 'status'>,
   scheduler: SchedulerLike,
-): Observable<Neighbour> {
-  const look = (signal: AbortSignal) => lookAt(endpoint, signal);
-  const everyMs$ = new BehaviorSubject(lookEveryMs);
-  let hungUp = 0;
+): Observable<ObservedEtcd> {
+  const probe = (signal: AbortSignal) => probeEtcd(endpoint, signal);
+  const everyMs$ = new BehaviorSubject(probeIntervalMs);
+  let rejections = 0;
   /** An etcd that exits also closes the connection, but only once. */
-  const inContext = (seen: Neighbour): Neighbour => {
-    hungUp = 'hangsUp' in seen ? hungUp + 1 : 0;
-    const isForGood = hungUp >= persistentRejection.afterLooks;
-    everyMs$.next(isForGood ? persistentRejection.lookEveryMs : lookEveryMs);
-    return hungUp === 0 || isForGood ? seen : { kind: 'silent' };
+  const debounceRejections = (seen: ObservedEtcd): ObservedEtcd => {
+    rejections = 'hangsUp' in seen ? rejections + 1 : 0;
+    const isPersistent = rejections >= persistentRejection.afterLooks;
+    everyMs$.next(isPersistent ? persistentRejection.lookEveryMs : probeIntervalMs);
+    return rejections === 0 || isPersistent ? seen : { kind: 'silent' };
   };
-  return repeatProbe$({ everyMs$, scheduler }, () => abortable$(look)).pipe(
-    map(inContext),
+  return repeatProbe$({ everyMs$, scheduler }, () => abortable$(probe)).pipe(
+    map(debounceRejections),
     distinctUntilChanged((before, after) => JSON.stringify(before) === JSON.stringify(after)),
     shareReplay({ bufferSize: 1, refCount: true }),
   );
 }
 
-async function lookAt(
+async function probeEtcd(
   endpoint: Pick<EtcdEndpoint, 'url' | 'status'>,
   signal: AbortSignal,
-): Promise<Neighbour> {
+): Promise<ObservedEtcd> {
   try {
-    const status = await endpoint.status({ signal, timeoutMs: answersWithinMs });
+    const status = await endpoint.status({ signal, timeoutMs: statusTimeoutMs });
     const { memberId, clusterId, version, alarms } = status;
     const isFull = alarms.some(({ kind }) => kind === 'nospace');
     return { kind: 'answers', owner: { memberId, clusterId }, version, isFull };

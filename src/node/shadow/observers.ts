@@ -10,11 +10,11 @@ import type { ShadowResources } from './shadow-host.ts';
  * The observers of an observing e2d. Only `watchEtcd` differs, because e2d does not own the etcd.
  */
 export function createShadowObservers(resources: ShadowResources): Observers {
-  return { ...createObservers(resources), watchEtcd: () => watchNeighbour(resources) };
+  return { ...createObservers(resources), watchEtcd: () => watchObservedEtcd(resources) };
 }
 
 /** Detects the exit of the local etcd by its address, because its process may be hidden. */
-function watchNeighbour(resources: ShadowResources): Observable<NodeEvent> {
+function watchObservedEtcd(resources: ShadowResources): Observable<NodeEvent> {
   const { host, clock } = resources;
   const first: { readonly owner: DataOwner | null; readonly hasEnded: boolean } = {
     owner: null,
@@ -23,8 +23,8 @@ function watchNeighbour(resources: ShadowResources): Observable<NodeEvent> {
   const end$ = host.neighbour$.pipe(
     scan(({ owner: known }, seen) => {
       if (seen.kind !== 'answers') return { owner: known, hasEnded: seen.kind === 'gone' };
-      const isOther = known !== null && known.memberId !== seen.owner.memberId;
-      return { owner: known ?? seen.owner, hasEnded: isOther };
+      const isOtherMember = known !== null && known.memberId !== seen.owner.memberId;
+      return { owner: known ?? seen.owner, hasEnded: isOtherMember };
     }, first),
     filter(({ hasEnded }) => hasEnded),
     take(1),
@@ -34,7 +34,7 @@ function watchNeighbour(resources: ShadowResources): Observable<NodeEvent> {
   return merge(end$, NEVER);
 }
 
-const answersWithinMs = 1_000;
+const requestTimeoutMs = 1_000;
 
 /** Asks the other members whether this one was removed, which makes etcd exit. */
 async function inferExitReason(
@@ -46,7 +46,7 @@ async function inferExitReason(
   for (const url of urls) {
     const list = await endpoints
       .at(url)
-      .memberList({ timeoutMs: answersWithinMs })
+      .memberList({ timeoutMs: requestTimeoutMs })
       .catch(() => null);
     if (list === null || list.clusterId !== owner?.clusterId) continue;
     if (list.members.some(({ id }) => id === owner.memberId)) break;

@@ -14,7 +14,7 @@ export async function prepareShadow(
 ): Promise<Prepared> {
   const { host, config } = resources;
   const neighbour = await host.neighbour();
-  resources.etcd = neighbour.kind === 'gone' ? null : await host.seeEtcd();
+  resources.etcd = neighbour.kind === 'gone' ? null : await host.observedProcess();
   const remembered = await host.readIdentity();
   const { name, urls, requiredSize, dataDir } = config;
   const started = { name, peerUrl: urls.peerAdvertise, requiredSize, dataDir };

@@ -1,6 +1,6 @@
 import { asyncScheduler } from 'rxjs';
 import { memberName } from '../../../machines/quorum.ts';
-import { shadowChangeMessage, wishOf } from '../../../machines/wishes.ts';
+import { shadowChangeMessage, shadowChangeOf } from '../../../machines/wishes.ts';
 import { logAuthRejections } from '../../certificates/user-register.ts';
 import { CertificateWatch } from '../../certificates/watch.ts';
 import { systemClock } from '../../clock/clock.ts';
@@ -13,9 +13,9 @@ import type { Log } from '../../log/create-log.ts';
 import { compareMembers } from '../../member/compare-members.ts';
 import { localDialOverrides } from '../../member/dialled-own.ts';
 import { meetRealPeers } from '../../peers/real-peers.ts';
-import { membersKnownTo } from '../../runtime/cadence.ts';
+import { knownClientUrls } from '../../runtime/cadence.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
-import { Owned } from '../../runtime/owned.ts';
+import { ResourceStack } from '../../runtime/owned.ts';
 import { throttledLogger } from '../../runtime/tell-once.ts';
 import { toFault } from '../../runtime/to-fault.ts';
 import { type ComposedNode, composeNode } from '../compose.ts';
@@ -25,21 +25,21 @@ import { Inspection } from '../reports/inspect.ts';
 import { statusReport } from '../reports/status.ts';
 import type { RunParts } from '../run.ts';
 import {
-  drawn,
+  eventLogWarnings,
+  openEventLog,
   openGossipKeys,
-  recordingOf,
-  recordingWarnings,
+  randomStartValues,
   whenAborted,
 } from '../run-parts.ts';
 import { standsNow } from '../stands-now.ts';
 import { createShadowEffects, type OnProposedEffect } from './effects.ts';
-import { type Touch, watchChartSync } from './lost-touch.ts';
-import { withMissedEtcd } from './missed-etcd.ts';
-import { neighbourAt$ } from './neighbour.ts';
+import { type SyncState, watchChartSync } from './lost-touch.ts';
+import { withEtcdNotStarted } from './missed-etcd.ts';
+import { observedEtcd$ } from './neighbour.ts';
 import { createShadowObservers } from './observers.ts';
 import { activeMarkerPath, ShadowHost } from './shadow-host.ts';
 
-const onlyObserves = 'e2d is in observe mode (--observe), and changes nothing';
+const observeModeMessage = 'e2d is in observe mode (--observe), and changes nothing';
 
 type ShadowParts = Pick<RunParts, 'stop' | 'control'>;
 
@@ -53,18 +53,20 @@ export async function runShadow(
   { stop, control }: ShadowParts,
 ): Promise<number> {
   try {
-    await refuseActingState(config);
-    await control.takeStateDir(config.stateDir);
-    log.info(`${onlyObserves}. The actions that it would take are recorded in ${config.stateDir}.`);
-    const touch: Touch = { vainLives: 0 };
+    await refuseActiveStateDir(config);
+    await control.lockStateDir(config.stateDir);
+    log.info(
+      `${observeModeMessage}. The actions that it would take are recorded in ${config.stateDir}.`,
+    );
+    const touch: SyncState = { vainLives: 0 };
     while (!stop.orderly.aborted) {
-      const owned = new Owned();
-      await live(config, { log, stop, control, owned, touch }).finally(() => owned.release());
+      const owned = new ResourceStack();
+      await runChart(config, { log, stop, control, owned, touch }).finally(() => owned.release());
     }
-    await control.leaveWord(null);
+    await control.recordExit(null);
     return 0;
   } catch (thrown) {
-    await control.leaveWord(thrown);
+    await control.recordExit(thrown);
     throw thrown;
   } finally {
     await control.close();
@@ -74,7 +76,7 @@ export async function runShadow(
 /**
  * An observing e2d must not share a state dir with an active one, which its files would mislead.
  */
-async function refuseActingState({ stateDir }: NodeConfig): Promise<void> {
+async function refuseActiveStateDir({ stateDir }: NodeConfig): Promise<void> {
   if (!(await pathExists(activeMarkerPath(stateDir)))) return;
   throw new E2dError(`${stateDir} is the state directory of an e2d that is not in observe mode.`, {
     code: 'E2D_STATE_DIR',
@@ -82,25 +84,25 @@ async function refuseActingState({ stateDir }: NodeConfig): Promise<void> {
   });
 }
 
-interface LifeParts extends ShadowParts {
+interface RunContext extends ShadowParts {
   readonly log: Log;
-  readonly owned: Owned;
-  readonly touch: Touch;
+  readonly owned: ResourceStack;
+  readonly touch: SyncState;
 }
 
 /** One run of the chart. A new run starts if the chart gets out of sync with reality. */
-async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
+async function runChart(config: NodeConfig, parts: RunContext): Promise<void> {
   const { log, stop, control, owned, touch } = parts;
   let lastThrown: unknown = null;
-  const settings = settingsOf(config, drawn());
-  const journal = owned.add(recordingOf(config, settings, log), (one) => one.close());
+  const settings = settingsOf(config, randomStartValues());
+  const journal = owned.add(openEventLog(config, settings, log), (one) => one.close());
   const inspection = new Inspection(systemClock);
   const endpoints = await openReadOnlyConnections(config, log, owned);
   const own = endpoints.at(config.urls.clientAdvertise);
-  const host = new ShadowHost(config, neighbourAt$(own, asyncScheduler));
+  const host = new ShadowHost(config, observedEtcd$(own, asyncScheduler));
   owned.add(host.follow(log), (one) => one.unsubscribe());
   const gossipKeys = await openGossipKeys(config, log);
-  const onWish = proposedEffectLogger(log, () => node);
+  const onProposed = proposedEffectLogger(log, () => node);
   const node: ComposedNode<ShadowHost> = composeNode({
     config,
     settings,
@@ -110,7 +112,7 @@ async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
     clock: systemClock,
     scheduler: asyncScheduler,
     actors: (resources) => ({
-      effects: createShadowEffects(resources, onWish),
+      effects: createShadowEffects(resources, onProposed),
       observers: createShadowObservers(resources),
     }),
     meetPeers: (identity) => meetRealPeers(config, identity, { keyring: gossipKeys?.keyring, log }),
@@ -129,23 +131,23 @@ async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
     },
   });
   const { driver, resources } = owned.add(node, (one) => one.release());
-  const troubles = () => [...host.warnings(), ...recordingWarnings(journal)];
-  const warnings = () => [onlyObserves, ...troubles(), ...config.warnings];
+  const problems = () => [...host.warnings(), ...eventLogWarnings(journal)];
+  const warnings = () => [observeModeMessage, ...problems(), ...config.warnings];
   owned.add(control, (one) => one.hangUp());
   const methods = methodsOf(node, { inspection, warnings, recording: () => journal.report() });
   await control.serve(config, methods, {
     standsNow: (standing) => standsNow(resources.own, standing),
     backups: () => null,
   });
-  const end = () => driver.send({ type: 'operator.stop.requested' });
-  const { signal: over } = owned.add(new AbortController(), (one) => one.abort());
-  whenAborted(stop.orderly, end, over);
-  whenAborted(stop.hurry, () => driver.send({ type: 'operator.hurry.requested' }), over);
+  const requestStop = () => driver.send({ type: 'operator.stop.requested' });
+  const { signal: released } = owned.add(new AbortController(), (one) => one.abort());
+  whenAborted(stop.orderly, requestStop, released);
+  whenAborted(stop.hurry, () => driver.send({ type: 'operator.hurry.requested' }), released);
   const onLost = () => {
     log.info(
       'The other manager did something that e2d would not have done. Restarting the observation.',
     );
-    end();
+    requestStop();
   };
   const watched = { snapshot: () => driver.snapshot, neighbour: () => host.neighbour(), onLost };
   owned.add(watchChartSync(touch, { ...watched, clock: systemClock }), (one) => one.stop());
@@ -158,43 +160,43 @@ async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
 async function openReadOnlyConnections(
   config: NodeConfig,
   log: Log,
-  owned: Owned,
+  owned: ResourceStack,
 ): Promise<EndpointPool> {
   const { tls, urls } = config;
   const parts = { caKeyFile: null, urls, clock: systemClock, log };
   const watch = tls && owned.add(await CertificateWatch.start(tls, parts), (one) => one.stop());
   const onFault = logAuthRejections({ clock: systemClock, log });
-  const shown = watch === null ? {} : { tls: watch.shown };
-  return createReadOnlyPool({ dialled: localDialOverrides(urls), onFault, ...shown });
+  const tlsOptions = watch === null ? {} : { tls: watch.shown };
+  return createReadOnlyPool({ dialled: localDialOverrides(urls), onFault, ...tlsOptions });
 }
 
 /**
  * Returns a function that logs each proposed effect, and again after an hour if it still applies.
  */
 function proposedEffectLogger(log: Log, node: () => ComposedNode<ShadowHost>): OnProposedEffect {
-  const tell = throttledLogger((sentence) => log.info(sentence), systemClock);
+  const logThrottled = throttledLogger((message) => log.info(message), systemClock);
   return (effect, input) => {
     const { identity, observation, answer } = node().driver.snapshot.context;
-    const answered = answer.kind === 'answers' ? answer.members : [];
+    const surveyedMembers = answer.kind === 'answers' ? answer.members : [];
     const nameOf = (id: string) => {
-      const member = (observation?.members ?? answered).find((one) => one.id === id);
+      const member = (observation?.members ?? surveyedMembers).find((one) => one.id === id);
       return member === undefined ? id : memberName(member);
     };
-    const wish = wishOf(effect, input, { node: identity.name, nameOf });
-    if (wish !== null) tell(shadowChangeMessage(wish, input.reason.sentence));
+    const action = shadowChangeOf(effect, input, { node: identity.name, nameOf });
+    if (action !== null) logThrottled(shadowChangeMessage(action, input.reason.sentence));
   };
 }
 
-interface Reporting {
+interface ReportSources {
   readonly inspection: Inspection;
   readonly warnings: () => readonly string[];
-  readonly recording: () => ReturnType<ReturnType<typeof recordingOf>['report']>;
+  readonly recording: () => ReturnType<ReturnType<typeof openEventLog>['report']>;
 }
 
 /** The admin methods of an observing e2d, which are all read-only. */
 function methodsOf(
   { driver, resources }: ComposedNode<ShadowHost>,
-  { inspection, warnings, recording }: Reporting,
+  { inspection, warnings, recording }: ReportSources,
 ) {
   const status = () => {
     const report = statusReport(driver.snapshot, {
@@ -208,11 +210,11 @@ function methodsOf(
       timers: driver.timers(),
       loopDelayMs: resources.loopDelayMs,
     });
-    return withMissedEtcd(report);
+    return withEtcdNotStarted(report);
   };
   return {
     status,
-    members: () => compareMembers(resources.endpoints, membersKnownTo(driver.snapshot)),
+    members: () => compareMembers(resources.endpoints, knownClientUrls(driver.snapshot)),
     inspect: ({ since }: { readonly since?: number | undefined }) =>
       inspection.report({
         status: status(),

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { concatMap, firstValueFrom, type Observable, type Subscription } from 'rxjs';
-import type { DataOwner, HostSurvey } from '../../../machines/disk-facts.ts';
+import type { DataOwner, HostCheck } from '../../../machines/disk-facts.ts';
 import type { Identity } from '../../../machines/facts.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
-import { markPlaceOf } from '../../disk/machine-mark.ts';
+import { markerLocationOf } from '../../disk/machine-mark.ts';
 import { findMissingDisk } from '../../disk/missing-disk.ts';
-import { unseen } from '../../disk/survey-disk.ts';
+import { unknownDataResult } from '../../disk/survey-disk.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { identityPath, readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { inspectDataDir } from '../../etcd/data-dir/own-data.ts';
@@ -13,12 +13,17 @@ import { findEtcd } from '../../etcd/process/adopt.ts';
 import { conditionOf, respondsAt } from '../../etcd/process/vital-signs.ts';
 import type { Log } from '../../log/create-log.ts';
 import { unheardFile } from '../../peers/unheard-file.ts';
-import type { EtcdProcess, ReadOnlyHost, UnheardMemory, VitalSigns } from '../../runtime/host.ts';
+import type {
+  EtcdProcess,
+  ReadOnlyHost,
+  UngossipedEtcdStore,
+  VitalSigns,
+} from '../../runtime/host.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
-import { DataPlace, dataDirRemedy } from './data-place.ts';
-import type { Neighbour } from './neighbour.ts';
+import { DataLocation, dataDirRemedy } from './data-place.ts';
+import type { ObservedEtcd } from './neighbour.ts';
 
-const respondsWithinMs = 3_000;
+const probeTimeoutMs = 3_000;
 
 /**
  * The host of an observing e2d. It can see another manager's disk and etcd, but cannot change them.
@@ -27,37 +32,37 @@ const respondsWithinMs = 3_000;
 export class ShadowHost implements ReadOnlyHost {
   readonly snapshots = null;
   readonly certificates = null;
-  readonly unheard: UnheardMemory;
-  readonly neighbour$: Observable<Neighbour>;
+  readonly unheard: UngossipedEtcdStore;
+  readonly neighbour$: Observable<ObservedEtcd>;
   readonly #config: NodeConfig;
-  readonly #place: DataPlace;
+  readonly #dataLocation: DataLocation;
   /** Why e2d cannot observe the local etcd correctly, as a clause, or null. */
-  #obstacle: string | null = null;
+  #blocker: string | null = null;
 
-  constructor(config: NodeConfig, neighbour$: Observable<Neighbour>) {
+  constructor(config: NodeConfig, neighbour$: Observable<ObservedEtcd>) {
     this.#config = config;
     this.neighbour$ = neighbour$;
     this.unheard = unheardFile(config.stateDir);
-    this.#place = new DataPlace(config);
+    this.#dataLocation = new DataLocation(config);
   }
 
   /** Watches the local etcd, and warns once about each problem that hides it. */
   follow(log: Pick<Log, 'warn'>): Subscription {
-    const look = async (neighbour: Neighbour) => {
-      const obstacle = await this.#obstacleTo(neighbour).catch(textOf);
-      if (obstacle !== null && obstacle !== this.#obstacle) log.warn(`${obstacle}.`);
-      this.#obstacle = obstacle;
+    const check = async (neighbour: ObservedEtcd) => {
+      const blocker = await this.#findBlocker(neighbour).catch(textOf);
+      if (blocker !== null && blocker !== this.#blocker) log.warn(`${blocker}.`);
+      this.#blocker = blocker;
     };
-    return this.neighbour$.pipe(concatMap(look)).subscribe();
+    return this.neighbour$.pipe(concatMap(check)).subscribe();
   }
 
   warnings(): readonly string[] {
-    return this.#obstacle === null ? [] : [this.#obstacle];
+    return this.#blocker === null ? [] : [this.#blocker];
   }
 
-  async #obstacleTo(neighbour: Neighbour): Promise<string | null> {
+  async #findBlocker(neighbour: ObservedEtcd): Promise<string | null> {
     if (neighbour.kind === 'answers') {
-      const misplaced = await this.#place.note();
+      const misplaced = await this.#dataLocation.note();
       return misplaced && `${misplaced}: ${dataDirRemedy}`;
     }
     if (neighbour.kind === 'gone' || neighbour.hangsUp === undefined) return null;
@@ -68,12 +73,12 @@ export class ShadowHost implements ReadOnlyHost {
     );
   }
 
-  neighbour(): Promise<Neighbour> {
+  neighbour(): Promise<ObservedEtcd> {
     return firstValueFrom(this.neighbour$);
   }
 
   /** If etcd runs, its data exists, even if this user cannot read it. */
-  readonly surveyData = async (): Promise<HostSurvey> => {
+  readonly surveyData = async (): Promise<HostCheck> => {
     const neighbour = await this.neighbour();
     if (neighbour.kind !== 'gone') {
       const member = neighbour.kind === 'answers' ? neighbour.owner : null;
@@ -81,13 +86,13 @@ export class ShadowHost implements ReadOnlyHost {
     }
     const { dataDir } = this.#config;
     try {
-      const missing = await findMissingDisk(dataDir, markPlaceOf(this.#config));
-      if (missing !== null) return unseen({ kind: 'unknown', ...missing });
+      const missing = await findMissingDisk(dataDir, markerLocationOf(this.#config));
+      if (missing !== null) return unknownDataResult({ kind: 'unknown', ...missing });
       const survey = await inspectDataDir(dataDir, 'for-reading');
-      const doubt = survey.data.kind === 'none' ? await this.#place.findDoubt() : null;
-      return doubt === null ? survey : unseen({ kind: 'unknown', ...doubt });
+      const doubt = survey.data.kind === 'none' ? await this.#dataLocation.findDoubt() : null;
+      return doubt === null ? survey : unknownDataResult({ kind: 'unknown', ...doubt });
     } catch (error) {
-      return unseen({ kind: 'unknown', problem: textOf(error) });
+      return unknownDataResult({ kind: 'unknown', problem: textOf(error) });
     }
   };
 
@@ -97,7 +102,7 @@ export class ShadowHost implements ReadOnlyHost {
   }
 
   /** Returns a handle for the other manager's etcd, which cannot stop it. */
-  async seeEtcd(): Promise<EtcdProcess> {
+  async observedProcess(): Promise<EtcdProcess> {
     const found = await findEtcd(this.#config.dataDir);
     return {
       // A container hides etcd's process, but not its address.
@@ -116,7 +121,7 @@ export class ShadowHost implements ReadOnlyHost {
   ): Promise<Pick<VitalSigns, 'condition' | 'responds'>> {
     const [condition, responds] = await Promise.all([
       conditionOf(etcd?.pid ?? 0),
-      respondsAt(this.#config.urls.peerAdvertise, respondsWithinMs),
+      respondsAt(this.#config.urls.peerAdvertise, probeTimeoutMs),
     ]);
     return { condition, responds };
   }

@@ -1,6 +1,6 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
 import { blockersIn, findingText } from '../../../machines/preflight/finding.ts';
-import type { TurnOutcome } from '../../../machines/rolling-restart/effects.ts';
+import type { RestartLockOutcome } from '../../../machines/rolling-restart/effects.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Host } from '../../runtime/host.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
@@ -24,7 +24,7 @@ export function restartGate({ host, clock }: Pick<NodeResources, 'host' | 'clock
   return async (
     { settings }: NodeEffects['takeTurn']['input'],
     signal: AbortSignal,
-  ): Promise<TurnOutcome | null> => {
+  ): Promise<RestartLockOutcome | null> => {
     if (settings === undefined || host.preflight === undefined) return null;
     const { mark, ...step } = settings;
     if (mark === passed.mark && clock.nowMs() < passed.untilMs) return null;

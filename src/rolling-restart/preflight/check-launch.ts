@@ -7,14 +7,14 @@ import {
 import { checkV2Data, dropsV2 } from '../../../machines/preflight/v2-data.ts';
 import { checkDataVersion } from '../../../machines/preflight/versions.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
-import { withoutValuesOf } from '../../config/redact.ts';
+import { flagValueRedactor } from '../../config/redact.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDataVersion } from '../../etcd/data-dir/data-version.ts';
 import { readV2Content } from '../../etcd/data-dir/v2-content.ts';
 import { withClusterSettings } from '../../etcd/flags/with-shared.ts';
 import { probeDiskSpace } from '../../preflight/disk-space.ts';
-import { parseFlags, startWithFlags, type Trial } from './try-flags.ts';
+import { parseFlags, startWithFlags, type TestLaunch } from './try-flags.ts';
 
 export interface PlannedLaunch {
   readonly binaries: EtcdBinaries;
@@ -43,12 +43,12 @@ export async function checkLaunch(
     ...(await checkData(launch, { dataDir: config.dataDir, trial, signal })),
   ];
   // S20: etcd repeats a value that it rejects, and the node's own flags can hold secrets.
-  const redact = withoutValuesOf(config.etcd.extraArgs);
+  const redact = flagValueRedactor(config.etcd.extraArgs);
   return findings.map((finding) => ({ ...finding, cause: redact(finding.cause) }));
 }
 
 async function checkBinary(
-  trial: Trial,
+  trial: TestLaunch,
   { workDir, ran }: PlannedLaunch,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
@@ -63,20 +63,23 @@ async function checkBinary(
 
 async function checkData(
   { binaries: { version }, ran, mayDowngrade }: PlannedLaunch,
-  { dataDir, trial, signal }: { dataDir: string; trial: Trial; signal: AbortSignal },
+  { dataDir, trial, signal }: { dataDir: string; trial: TestLaunch; signal: AbortSignal },
 ): Promise<readonly Finding[]> {
   if (ran === null || ran === version) return [];
-  const fit = checkDataVersion(version, {
+  const versionFindings = checkDataVersion(version, {
     ran,
     inData: await readDataVersion(dataDir),
     mayDowngrade,
   });
-  if (!dropsV2(ran, version)) return fit;
+  if (!dropsV2(ran, version)) return versionFindings;
   try {
-    return [...fit, ...checkV2Data(await readV2Content(dataDir, signal), trial.extraArgs)];
+    return [
+      ...versionFindings,
+      ...checkV2Data(await readV2Content(dataDir, signal), trial.extraArgs),
+    ];
   } catch (error) {
     signal.throwIfAborted();
     const cause = `Cannot check ${dataDir} for v2 data: ${textOf(error)}.`;
-    return [...fit, warning(cause, 'If etcd 3.6 finds any, it does not start.')];
+    return [...versionFindings, warning(cause, 'If etcd 3.6 finds any, it does not start.')];
   }
 }

@@ -24,14 +24,14 @@ export async function checkRestarts(
   checkNode: (plan: LaunchPlan) => Promise<readonly Finding[]>,
 ): Promise<readonly Finding[]> {
   // The checks on the node can take minutes, so the cluster is checked after them.
-  const ofNode = await checkNode({ steps: launchSteps(after) });
+  const nodeFindings = await checkNode({ steps: launchSteps(after) });
   const margin = checkQuorumMargin(await probeCluster(parts, parts.signal));
   const { version } = lastRequestedSettings(after);
   const isNewVersion = version !== undefined && version !== lastRequestedSettings(before).version;
   return [
     ...(await probeAlarms(parts)),
-    ...margin.map(asWaiting),
-    ...ofNode,
+    ...margin.map(asDelayWarning),
+    ...nodeFindings,
     ...(isNewVersion ? checkHazards(version) : []),
   ];
 }
@@ -40,7 +40,7 @@ export async function checkRestarts(
  * S28: an unhealthy member does not block a request, because the request may be what repairs it.
  * No node stops a healthy etcd until that member is back (S14).
  */
-function asWaiting(finding: Finding): Finding {
+function asDelayWarning(finding: Finding): Finding {
   if (finding.severity === 'warning') return finding;
   return warning(
     finding.cause,
@@ -55,8 +55,8 @@ export async function checkSize(
   parts: RequestParts,
 ): Promise<readonly Finding[]> {
   if (size === requiredSize) return [];
-  const sight = await probeCluster(parts, parts.signal);
-  return [...(await probeAlarms(parts)), ...checkResize(size, sight)];
+  const observation = await probeCluster(parts, parts.signal);
+  return [...(await probeAlarms(parts)), ...checkResize(size, observation)];
 }
 
 async function probeAlarms({ own, signal }: RequestParts): Promise<readonly Finding[]> {

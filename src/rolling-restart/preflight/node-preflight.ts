@@ -6,13 +6,13 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readLastEtcd } from '../../etcd/data-dir/last-etcd.ts';
-import type { ChosenEtcd, PreviewedEtcd } from '../../member/chosen-etcd.ts';
+import type { EtcdSelector, PreviewedEtcd } from '../../member/chosen-etcd.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
 import { checkLaunch } from './check-launch.ts';
 
 export interface PreflightParts {
   readonly config: NodeConfig;
-  readonly etcd: Pick<ChosenEtcd, 'fetch' | 'preview'>;
+  readonly etcd: Pick<EtcdSelector, 'fetch' | 'preview'>;
 }
 
 /** Checks each launch of a plan on this node, and stops at the first one with a blocker. */
@@ -50,9 +50,10 @@ async function binariesFor(
   { ran, signal }: { readonly ran: string | null; readonly signal: AbortSignal },
 ): Promise<PreviewedEtcd> {
   if (version === undefined) return etcd.preview(signal);
-  const reached = (await readIdentity(config.stateDir))?.settings?.version;
+  const appliedVersion = (await readIdentity(config.stateDir))?.settings?.version;
   // Without a version change, a launch accepts any patch release of the same minor version.
-  const isUnchanged = version === reached && ran !== null && minorOf(ran) === minorOf(version);
+  const isUnchanged =
+    version === appliedVersion && ran !== null && minorOf(ran) === minorOf(version);
   if (isUnchanged) return etcd.preview(signal, version);
   return { binaries: await etcd.fetch(version, signal), problem: null };
 }

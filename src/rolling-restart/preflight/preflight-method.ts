@@ -1,13 +1,13 @@
 import type { Finding } from '../../../machines/preflight/finding.ts';
 import { deadline } from '../../clock/deadline.ts';
-import { endOf } from '../../clock/end-of.ts';
+import { rejectOnAbort } from '../../clock/end-of.ts';
 import type { ControlMethod } from '../../control/requests.ts';
 import type { Host } from '../../runtime/host.ts';
 
 /** The admin API closes a connection that is idle for 10 s. */
-const answerWithinMs = 5_000;
+const responseTimeoutMs = 5_000;
 /** Long enough to download etcd. */
-const checkWithinMs = 10 * 60_000;
+const checkTimeoutMs = 10 * 60_000;
 
 /**
  * Returns the admin API method that runs the preflight on this node. If the checks take longer than
@@ -22,9 +22,11 @@ export function preflightMethod(
     const key = JSON.stringify(launches);
     const job =
       running.get(key) ??
-      host.preflight(launches, deadline(checkWithinMs, stopped)).finally(() => running.delete(key));
+      host
+        .preflight(launches, deadline(checkTimeoutMs, stopped))
+        .finally(() => running.delete(key));
     running.set(key, job);
-    const tooLate = endOf(deadline(answerWithinMs)).catch(() => null);
-    return { findings: await Promise.race([job, tooLate]) };
+    const timedOut = rejectOnAbort(deadline(responseTimeoutMs)).catch(() => null);
+    return { findings: await Promise.race([job, timedOut]) };
   };
 }

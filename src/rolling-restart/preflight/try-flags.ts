@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { blocker, type Finding, warning } from '../../../machines/preflight/finding.ts';
 import { runTool } from '../../backup/restore/offline/run-tool.ts';
 import {
-  makeScratchFolder,
+  makeScratchDirectory,
   removeStaleScratch,
 } from '../../backup/restore/offline/scratch-folder.ts';
 import { ScratchProcess, sockets } from '../../backup/restore/offline/scratch-process.ts';
@@ -17,7 +17,7 @@ import { etcdEnvironment } from '../../etcd/flags/etcd-environment.ts';
 import { classifyExit } from '../../etcd/process/classify-exit.ts';
 
 /** A binary, and the operator's flags and variables that it will be launched with. */
-export interface Trial {
+export interface TestLaunch {
   readonly binaries: EtcdBinaries;
   readonly extraArgs: readonly string[];
   readonly passEnv: readonly string[];
@@ -26,7 +26,10 @@ export interface Trial {
 const timeoutMs = 30_000;
 
 /** Has etcd parse its flags and exit. This needs no disk space, but misses invalid combinations. */
-export async function parseFlags(trial: Trial, signal: AbortSignal): Promise<readonly Finding[]> {
+export async function parseFlags(
+  trial: TestLaunch,
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
   const args = [...scratchArguments(trial), '--version'];
   const run = { args, environment: {}, signal, timeoutMs };
   const { stderr, ...exit } = await runTool(trial.binaries.etcd, run);
@@ -35,11 +38,11 @@ export async function parseFlags(trial: Trial, signal: AbortSignal): Promise<rea
 
 /** Starts an empty one-member etcd on Unix sockets in `workDir`, and waits until it serves. */
 export async function startWithFlags(
-  trial: Trial,
+  trial: TestLaunch,
   { workDir, signal }: { readonly workDir: string; readonly signal: AbortSignal },
 ): Promise<readonly Finding[]> {
   await removeStaleScratch(workDir);
-  const folder = await makeScratchFolder(workDir);
+  const folder = await makeScratchDirectory(workDir);
   try {
     // The running etcd holds the extra ports, and the scratch etcd must not be reachable.
     const args = scratchArguments(trial)
@@ -64,7 +67,7 @@ const name = 'preflight';
 /** It is relative, so that a search for the member's data directory never finds this process. */
 const dataDir = 'data';
 
-function scratchArguments({ binaries, extraArgs, passEnv }: Trial): readonly string[] {
+function scratchArguments({ binaries, extraArgs, passEnv }: TestLaunch): readonly string[] {
   const [client, peer] = [`unix://${sockets.client}`, `unix://${sockets.peer}`];
   return etcdArguments({
     name,
@@ -87,7 +90,7 @@ function withAbsolutePaths(arg: string): string {
 
 async function outcomeOf(
   etcd: ScratchProcess,
-  { trial, folder, signal }: { trial: Trial; folder: string; signal: AbortSignal },
+  { trial, folder, signal }: { trial: TestLaunch; folder: string; signal: AbortSignal },
 ): Promise<readonly Finding[]> {
   // The path through the descriptor stays within the length limit of a socket address.
   const directory = await open(folder, 'r');
@@ -115,7 +118,7 @@ async function outcomeOf(
 }
 
 function rejection(
-  { binaries: { etcd, version } }: Trial,
+  { binaries: { etcd, version } }: TestLaunch,
   exit: { readonly code: number | null; readonly signal: string | null },
   log: string,
 ): Finding {

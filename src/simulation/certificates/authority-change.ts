@@ -10,9 +10,9 @@ import type { Inject } from '../injection.ts';
 import type { World } from '../world.ts';
 import { readPhase, readReport } from './change-register.ts';
 
-const operator = '10.0.9.3';
-const lookEveryMs = 1_500;
-const bounds = { timeoutMs: 2_000 };
+const operatorAddress = '10.0.9.3';
+const pollIntervalMs = 1_500;
+const callOptions = { timeoutMs: 2_000 };
 
 /**
  * An operator rotates the cluster's CA, like `e2d pki rotate`. Each phase starts once all members
@@ -21,35 +21,39 @@ const bounds = { timeoutMs: 2_000 };
 export const caRotationFault: Inject = (world, { strength }) => {
   if (world.authorityPhase !== null) return null;
   world.authorityPhase = 'trust-both';
-  const mayCallOff = strength < 0.2;
-  const look = async () => {
+  const mayAbort = strength < 0.2;
+  const poll = async () => {
     const { clientAdvertise } = world.random.pick(world.machines).config.urls;
-    const endpoint = world.etcd.endpoint(operator, clientAdvertise);
-    await moveOn(world, endpoint, mayCallOff).catch(() => undefined);
+    const endpoint = world.etcd.endpoint(operatorAddress, clientAdvertise);
+    await advancePhase(world, endpoint, mayAbort).catch(() => undefined);
     endpoint.close();
-    if (isUnderWay(phaseOf(world))) world.time.setTimeout(() => void look(), lookEveryMs);
+    if (isUnderWay(phaseOf(world))) world.time.setTimeout(() => void poll(), pollIntervalMs);
   };
-  void look();
+  void poll();
   return () => undefined;
 };
 
-async function moveOn(world: World, endpoint: EtcdEndpoint, mayCallOff: boolean): Promise<void> {
+async function advancePhase(
+  world: World,
+  endpoint: EtcdEndpoint,
+  mayAbort: boolean,
+): Promise<void> {
   const phase = phaseOf(world);
-  const { clusterId, members } = await endpoint.memberList(bounds);
+  const { clusterId, members } = await endpoint.memberList(callOptions);
   // An unrelated etcd may answer at this address.
   if (world.strangers.has(clusterId)) return;
   // A restore or a client may have deleted the key.
-  if ((await readPhase(endpoint, bounds)) !== phase) {
-    await endpoint.put(rotationKey, phase, bounds);
+  if ((await readPhase(endpoint, callOptions)) !== phase) {
+    await endpoint.put(rotationKey, phase, callOptions);
     return;
   }
   for (const { id } of members) {
-    const report = await readReport(endpoint, id, bounds);
+    const report = await readReport(endpoint, id, callOptions);
     if (report?.phase !== phase || stepOf(report.progress, phase) !== 'done') return;
   }
-  const next = mayCallOff && phase === 'trust-both' ? 'abort' : phaseAfter(phase);
+  const next = mayAbort && phase === 'trust-both' ? 'abort' : phaseAfter(phase);
   if (next === null) return;
-  await endpoint.put(rotationKey, next, bounds);
+  await endpoint.put(rotationKey, next, callOptions);
   world.authorityPhase = next;
   for (const machine of world.machines) {
     const isMember = members.some(({ id }) => id === machine.disk.everything[0]?.memberId);

@@ -15,13 +15,13 @@ export async function readPhase(
   return pair && z.enum(rotationPhases).parse(pair.value);
 }
 
-const trust = z.enum(['old', 'new', 'both', 'neither', 'unread']);
+const trustSchema = z.enum(['old', 'new', 'both', 'neither', 'unread']);
 
 const reportSchema = z.object({
   phase: z.enum(rotationPhases).nullable(),
   progress: z.object({
-    files: z.array(trust).readonly(),
-    etcd: z.array(trust).readonly().nullable(),
+    files: z.array(trustSchema).readonly(),
+    etcd: z.array(trustSchema).readonly().nullable(),
     certificates: z.array(z.enum(['old', 'new', 'other', 'unread'])).readonly(),
   }),
 });

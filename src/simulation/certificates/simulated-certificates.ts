@@ -17,8 +17,8 @@ import { schedulerOn } from '../time-scheduler.ts';
 import { readPhase, writeReport } from './change-register.ts';
 import { accepts, type CertificateFiles } from './trust.ts';
 
-const readingEveryMs = 1_000;
-const lookEveryMs = { idle: 10_000, busy: 1_500 };
+const readingIntervalMs = 1_000;
+const pollIntervalMs = { idle: 10_000, busy: 1_500 };
 const timeoutMs = 2_000;
 /**
  * During a rotation, an unchanged report is written again after this many checks. A client may have
@@ -32,7 +32,7 @@ export interface SimulatedCertificatesParts {
   readonly write: <T>(act: (machine: Machine) => T) => Promise<T>;
 }
 
-const after: Readonly<Record<RotationWork, Partial<CertificateFiles>>> = {
+const filesAfterWork: Readonly<Record<RotationWork, Partial<CertificateFiles>>> = {
   'trust-both': { trusted: 'both' },
   'take-certificates': { issuer: 'new' },
   'drop-old': { trusted: 'new' },
@@ -53,7 +53,7 @@ export class SimulatedCertificates implements CertificateManager {
   }
 
   readings$(): Observable<CertificateReading> {
-    return interval(readingEveryMs, schedulerOn(this.#parts.life.time)).pipe(
+    return interval(readingIntervalMs, schedulerOn(this.#parts.life.time)).pipe(
       startWith(0),
       map(() => this.#reading()),
       distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
@@ -61,33 +61,38 @@ export class SimulatedCertificates implements CertificateManager {
   }
 
   publish({ id }: OwnMember, signal: AbortSignal): Promise<never> {
-    let told = '';
-    let looksSince = 0;
-    const look = async () => {
-      await this.#asking(async (own) => {
-        this.#phase = await readPhase(own, { signal, timeoutMs });
+    let lastPublished = '';
+    let pollsSincePublish = 0;
+    const poll = async () => {
+      await this.#withLocalEndpoint(async (localEndpoint) => {
+        this.#phase = await readPhase(localEndpoint, { signal, timeoutMs });
         const report = { phase: this.#phase, progress: this.#progress() };
-        looksSince += 1;
-        const isDue = this.#isUnderWay && looksSince >= republishAfterChecks;
-        if (JSON.stringify(report) === told && !isDue) return;
+        pollsSincePublish += 1;
+        const isDue = this.#isRotating && pollsSincePublish >= republishAfterChecks;
+        if (JSON.stringify(report) === lastPublished && !isDue) return;
         const bounds = { signal, timeoutMs };
-        await this.#parts.life.reach(() => writeReport(own, id, { report, bounds }), true);
-        told = JSON.stringify(report);
-        looksSince = 0;
+        await this.#parts.life.reach(
+          () => writeReport(localEndpoint, id, { report, bounds }),
+          true,
+        );
+        lastPublished = JSON.stringify(report);
+        pollsSincePublish = 0;
       }).catch(() => undefined);
-      return this.#isUnderWay ? lookEveryMs.busy : lookEveryMs.idle;
+      return this.#isRotating ? pollIntervalMs.busy : pollIntervalMs.idle;
     };
-    return pollUntilAborted(look, this.#parts.life.time, signal);
+    return pollUntilAborted(poll, this.#parts.life.time, signal);
   }
 
   /** Does nothing, because certificates outlast any simulation run. */
   async renew(): Promise<void> {}
 
   async follow(work: RotationWork): Promise<void> {
-    this.#phase = await this.#asking((own) => readPhase(own, { timeoutMs }));
+    this.#phase = await this.#withLocalEndpoint((localEndpoint) =>
+      readPhase(localEndpoint, { timeoutMs }),
+    );
     if (this.#phase === null || rotationWork(this.#phase, this.#progress()) !== work) return;
     await this.#parts.write((machine) => {
-      machine.certificates = { ...machine.certificates, ...after[work] };
+      machine.certificates = { ...machine.certificates, ...filesAfterWork[work] };
     });
   }
 
@@ -95,26 +100,26 @@ export class SimulatedCertificates implements CertificateManager {
   async examineTrust(members: readonly Member[]): Promise<TrustReport> {
     const { machine } = this.#parts.life;
     const { trusted } = machine.certificates;
-    const stranger = members.find(({ peerUrls }) =>
+    const untrustedMember = members.find(({ peerUrls }) =>
       peerUrls.some((url) => {
         const issuer = machine.world.issuerAt(hostOf(url));
         return issuer === null || !accepts(trusted, issuer);
       }),
     );
-    const sentence = `the certificate of member ${stranger?.id} would be rejected`;
-    return { refusal: stranger ? { rule: 'S14', sentence } : null, trustedAnew: [] };
+    const sentence = `the certificate of member ${untrustedMember?.id} would be rejected`;
+    return { refusal: untrustedMember ? { rule: 'S14', sentence } : null, trustedAnew: [] };
   }
 
   #reading(): CertificateReading {
     const { trusted, inEtcd } = this.#parts.life.machine.certificates;
     const rotation =
-      this.#phase !== null && this.#isUnderWay
+      this.#phase !== null && this.#isRotating
         ? { work: rotationWork(this.#phase, this.#progress()) }
         : null;
     return { due: [], rotation, inFiles: trusted, inEtcd };
   }
 
-  get #isUnderWay(): boolean {
+  get #isRotating(): boolean {
     return this.#phase !== null && isUnderWay(this.#phase);
   }
 
@@ -125,10 +130,10 @@ export class SimulatedCertificates implements CertificateManager {
     return { files: [trusted], etcd: isRunning ? [inEtcd] : null, certificates: [issuer] };
   }
 
-  async #asking<T>(ask: (own: EtcdEndpoint) => Promise<T>): Promise<T> {
+  async #withLocalEndpoint<T>(call: (localEndpoint: EtcdEndpoint) => Promise<T>): Promise<T> {
     const { life } = this.#parts;
     const { world, address, config } = life.machine;
-    const own = world.etcd.endpoint(address, config.urls.clientAdvertise);
-    return life.reach(() => ask(own), false).finally(() => own.close());
+    const localEndpoint = world.etcd.endpoint(address, config.urls.clientAdvertise);
+    return life.reach(() => call(localEndpoint), false).finally(() => localEndpoint.close());
   }
 }

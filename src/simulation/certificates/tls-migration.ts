@@ -8,11 +8,11 @@ import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
 import type { TlsStep } from './tls-step.ts';
 
-const operator = '10.0.9.4';
-const lookEveryMs = 2_000;
+const operatorAddress = '10.0.9.4';
+const pollIntervalMs = 2_000;
 /** How long a manual restart takes. */
 const restartMs = 500;
-const bounds = { timeoutMs: 2_000 };
+const callOptions = { timeoutMs: 2_000 };
 
 const nextStep: Readonly<Record<TlsProgress, TlsStep | null>> = {
   plain: 'prepare',
@@ -20,7 +20,7 @@ const nextStep: Readonly<Record<TlsProgress, TlsStep | null>> = {
   switched: 'done',
   done: null,
 };
-const order = Object.keys(nextStep) as readonly TlsProgress[];
+const progressOrder = Object.keys(nextStep) as readonly TlsProgress[];
 
 function stepBefore(step: TlsStep): TlsStep {
   const steps: readonly TlsStep[] = ['plain', 'prepare', 'switch', 'done'];
@@ -33,39 +33,42 @@ function stepBefore(step: TlsStep): TlsStep {
  */
 export const tlsMigration: Inject = (world) => {
   if (world.machines.some(({ tlsStep }) => tlsStep !== 'plain')) return null;
-  const look = async () => {
+  const poll = async () => {
     // e2d reports when a step was taken too early, and the operator then reverts it.
     for (const machine of world.machines) {
       if (machine.isStepRefused) restart(machine, stepBefore(machine.tlsStep));
     }
     const { clientAdvertise } = world.random.pick(world.machines).config.urls;
-    const endpoint = world.etcd.endpoint(operator, clientAdvertise);
-    const isDone = await moveOn(world, endpoint).catch(() => false);
+    const endpoint = world.etcd.endpoint(operatorAddress, clientAdvertise);
+    const isDone = await advanceMigration(world, endpoint).catch(() => false);
     endpoint.close();
-    if (!isDone) world.time.setTimeout(() => void look(), lookEveryMs);
+    if (!isDone) world.time.setTimeout(() => void poll(), pollIntervalMs);
   };
-  void look();
+  void poll();
   return () => undefined;
 };
 
 /** Takes the next step if that is allowed now. Returns true when no step is left. */
-async function moveOn(world: World, endpoint: EtcdEndpoint): Promise<boolean> {
-  const { clusterId, members } = await endpoint.memberList(bounds);
+async function advanceMigration(world: World, endpoint: EtcdEndpoint): Promise<boolean> {
+  const { clusterId, members } = await endpoint.memberList(callOptions);
   if (world.strangers.has(clusterId) || !isHealthyAndReported(world)) return false;
   const progress = new Map(members.map((member) => [member, progressOf(member).standing]));
-  const least = order.find((standing) => [...progress.values()].includes(standing)) ?? 'done';
-  const step = nextStep[least];
-  const ofMember = (member: Member) =>
+  const slowestProgress =
+    progressOrder.find((standing) => [...progress.values()].includes(standing)) ?? 'done';
+  const step = nextStep[slowestProgress];
+  const machineOfMember = (member: Member) =>
     world.machines.find(({ config }) => isListedAt(member, config.urls.peerAdvertise));
-  const behind = members.filter((member) => progress.get(member) === least).map(ofMember);
-  const machines = new Set(members.map(ofMember));
+  const slowestMachines = members
+    .filter((member) => progress.get(member) === slowestProgress)
+    .map(machineOfMember);
+  const machines = new Set(members.map(machineOfMember));
   // Nodes that may join later must use the same protocol as the members.
-  const others = world.machines.filter((machine) => !machines.has(machine));
-  const here = behind[0]?.tlsStep ?? 'plain';
-  const late = others.find(({ tlsStep }) => tlsStep !== here);
-  if (late !== undefined) restart(late, here);
-  else if (step !== null && behind[0] !== undefined) restart(behind[0], step);
-  return step === null && late === undefined;
+  const nonMembers = world.machines.filter((machine) => !machines.has(machine));
+  const memberStep = slowestMachines[0]?.tlsStep ?? 'plain';
+  const laggingNonMember = nonMembers.find(({ tlsStep }) => tlsStep !== memberStep);
+  if (laggingNonMember !== undefined) restart(laggingNonMember, memberStep);
+  else if (step !== null && slowestMachines[0] !== undefined) restart(slowestMachines[0], step);
+  return step === null && laggingNonMember === undefined;
 }
 
 /** Stops e2d and its etcd, and restarts them with new options. */

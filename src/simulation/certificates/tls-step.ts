@@ -9,15 +9,15 @@ export function configAt(step: TlsStep, plain: NodeConfig): NodeConfig {
   if (step === 'plain') return plain;
   const tls = filesOf(step === 'done' ? null : step);
   const { served, told } = schemesOf(tls);
-  const by = (scheme: string, url: string) => url.replace(/^http:/, `${scheme}:`);
+  const withScheme = (scheme: string, url: string) => url.replace(/^http:/, `${scheme}:`);
   const { clientAdvertise, peerAdvertise } = plain.urls;
-  const peer = by(told, peerAdvertise);
+  const peer = withScheme(told, peerAdvertise);
   return {
     ...plain,
     tls,
     urls: {
-      clientListen: served.map((scheme) => by(scheme, clientAdvertise)),
-      clientAdvertise: by(told, clientAdvertise),
+      clientListen: served.map((scheme) => withScheme(scheme, clientAdvertise)),
+      clientAdvertise: withScheme(told, clientAdvertise),
       peerListen: [peer],
       peerAdvertise: peer,
     },
@@ -27,10 +27,10 @@ export function configAt(step: TlsStep, plain: NodeConfig): NodeConfig {
 /** These files are never read, because certificates are not simulated. */
 function filesOf(migration: TlsFiles['migration']): TlsFiles {
   const pair = { certFile: '/etc/e2d/node.crt', keyFile: '/etc/e2d/node.key' };
-  const authority = '/etc/e2d/ca.crt';
+  const caFile = '/etc/e2d/ca.crt';
   return {
-    caCertFile: authority,
-    peerCaCertFile: authority,
+    caCertFile: caFile,
+    peerCaCertFile: caFile,
     clientCertAuth: true,
     server: pair,
     peer: pair,

@@ -61,43 +61,43 @@ export class AcknowledgedWrites implements Checker {
       (write) => write.clusterId === clusterId && write.value !== null,
     );
     // Ignore restores that were undone by a rollback of the whole cluster.
-    const heirs = [...this.#origins.values()]
+    const successors = [...this.#origins.values()]
       .filter((origin) => !world.isForgotten(origin))
       .filter(({ keyspace }) => keyspace.clusterId === clusterId);
-    for (const heir of heirs) this.#checkHeir(world, writes, heir);
-    if (heirs.length > 0 || lostClusters.has(clusterId)) return;
-    this.#blame(world, missing(writes, etcd.durableWrites(clusterId)));
+    for (const successor of successors) this.#checkSuccessor(world, writes, successor);
+    if (successors.length > 0 || lostClusters.has(clusterId)) return;
+    this.#reportViolation(world, missingWrites(writes, etcd.durableWrites(clusterId)));
   }
 
-  #checkHeir(world: World, writes: readonly AcknowledgedWrite[], origin: Origin): void {
-    const heir = origin.keyspace;
+  #checkSuccessor(world: World, writes: readonly AcknowledgedWrite[], origin: Origin): void {
+    const successor = origin.keyspace;
     // A recovered log can end with uncommitted entries. If the old cluster returns, it gives the
     // same revisions to other writes, and those come after the recovery.
     const isLater = ({ revision, atMs }: AcknowledgedWrite) =>
-      Number(revision) > heir.revision || atMs > origin.atMs;
-    const kept = new Set(heir.writes);
+      Number(revision) > successor.revision || atMs > origin.atMs;
+    const kept = new Set(successor.writes);
     // A cluster that is lost just after a roll-back may have stored only the undone history.
     // That excuses the loss of later writes, except those that a snapshot already held.
     const undoneAtMs = world.etcd.acknowledged.find(
       (write) =>
-        write.clusterId === heir.clusterId &&
+        write.clusterId === successor.clusterId &&
         world.isForgotten(write) &&
         kept.has(writeName(write.key, write.value ?? '')),
     )?.atMs;
-    const available = this.#available.get(heir.sha256);
+    const available = this.#available.get(successor.sha256);
     const before = writes.filter((write) =>
       write.atMs <= (undoneAtMs ?? write.atMs)
         ? !isLater(write)
         : available?.has(writeName(write.key, write.value ?? '')),
     );
-    this.#blame(world, missing(before, kept));
+    this.#reportViolation(world, missingWrites(before, kept));
     const after = writes.filter(isLater);
-    if (world.lostClusters.has(heir.clusterId)) return;
-    if (world.givenUp.has(lineageIn(heir) ?? '')) return;
-    this.#blame(world, missing(after, kept));
+    if (world.lostClusters.has(successor.clusterId)) return;
+    if (world.givenUp.has(lineageIn(successor) ?? '')) return;
+    this.#reportViolation(world, missingWrites(after, kept));
   }
 
-  #blame({ time }: World, lost: readonly AcknowledgedWrite[]): void {
+  #reportViolation({ time }: World, lost: readonly AcknowledgedWrite[]): void {
     const [first] = lost;
     if (first === undefined) return;
     const sentence =
@@ -107,9 +107,9 @@ export class AcknowledgedWrites implements Checker {
   }
 }
 
-function missing(
+function missingWrites(
   writes: readonly AcknowledgedWrite[],
-  held: ReadonlySet<string>,
+  present: ReadonlySet<string>,
 ): readonly AcknowledgedWrite[] {
-  return writes.filter(({ key, value }) => value !== null && !held.has(writeName(key, value)));
+  return writes.filter(({ key, value }) => value !== null && !present.has(writeName(key, value)));
 }

@@ -5,22 +5,22 @@ import { clusterRecordKey } from '../../etcd/membership/keys.ts';
 import type { WorldEvent } from '../events.ts';
 import { isClusterHealthy, isExpected } from '../health.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
-import { folderOf } from '../store/stored-snapshot.ts';
+import { directoryOf } from '../store/stored-snapshot.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
 /**
- * The maximum age of the newest snapshot, in snapshot intervals. `deputyMs` is added for another
+ * The maximum age of the newest snapshot, in snapshot intervals. `takeoverMs` is added for another
  * node to take over.
  */
-const lateIntervals = 2;
-const deputyMs = 90_000;
+const maxMissedIntervals = 2;
+const takeoverMs = 90_000;
 
 /**
  * Checks that a healthy cluster has its cluster record, takes snapshots regardless of which node is
  * down, and finishes a CA rotation.
  */
-export class Duties implements Checker {
+export class BackgroundTasksChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
   #lastSnapshotMs = 0;
@@ -32,7 +32,7 @@ export class Duties implements Checker {
 
   happened(event: WorldEvent): void {
     if (event.kind === 'endpointsPublished') this.#endpoints = event.endpoints;
-    if (event.kind !== 'objectCreated' || event.key !== metaKey(folderOf(event.key))) return;
+    if (event.kind !== 'objectCreated' || event.key !== metaKey(directoryOf(event.key))) return;
     this.#lastSnapshotMs = this.#world().time.nowMs();
   }
 
@@ -40,7 +40,7 @@ export class Duties implements Checker {
     if (!isClusterHealthy(world)) return;
     const clusterId = world.machines.find(({ isGone }) => !isGone)?.disk.data?.clusterId ?? '';
     if (!world.etcd.durable(clusterId).has(clusterRecordKey)) {
-      this.#blame(world, `${clusterRecordKey} is missing and was not written again`);
+      this.#reportViolation(world, `${clusterRecordKey} is missing and was not written again`);
     }
     const ready = this.#endpoints
       .filter(({ isReady }) => isReady)
@@ -51,24 +51,33 @@ export class Duties implements Checker {
       !running.filter((one) => isExpected(world, one)).every(isReady) ||
       running.filter(isReady).length < ready.length
     ) {
-      const told = ready.join(', ') || 'nowhere';
-      this.#blame(world, `the cluster is healthy, but Kubernetes clients are sent to ${told}`);
+      const published = ready.join(', ') || 'nowhere';
+      this.#reportViolation(
+        world,
+        `the cluster is healthy, but Kubernetes clients are sent to ${published}`,
+      );
     }
     const phase = world.authorityPhase;
-    if (phase !== null && isUnderWay(phase) && !world.machines.some(isForsaken)) {
-      this.#blame(world, `the cluster is healthy, but its CA rotation is still in phase ${phase}`);
+    if (phase !== null && isUnderWay(phase) && !world.machines.some(hasLostE2d)) {
+      this.#reportViolation(
+        world,
+        `the cluster is healthy, but its CA rotation is still in phase ${phase}`,
+      );
     }
     const [{ config } = { config: null }] = world.machines;
     if (config?.snapshots == null) return;
     const ageMs = world.time.nowMs() - this.#lastSnapshotMs;
     const { intervalMs, backupDelayMs, fullIntervalMs } = config.snapshots;
-    const restMs = backupDelayMs === null ? 0 : fullIntervalMs;
-    if (ageMs <= restMs + lateIntervals * intervalMs + deputyMs) return;
+    const fullSnapshotGapMs = backupDelayMs === null ? 0 : fullIntervalMs;
+    if (ageMs <= fullSnapshotGapMs + maxMissedIntervals * intervalMs + takeoverMs) return;
     const seconds = Math.round(ageMs / 1_000);
-    this.#blame(world, `the cluster is healthy, but its newest snapshot is ${seconds} s old`);
+    this.#reportViolation(
+      world,
+      `the cluster is healthy, but its newest snapshot is ${seconds} s old`,
+    );
   }
 
-  #blame({ time }: World, sentence: string): void {
+  #reportViolation({ time }: World, sentence: string): void {
     this.violations.push({ rule: 'liveness', sentence, atMs: time.nowMs() });
   }
 }
@@ -77,6 +86,6 @@ export class Duties implements Checker {
  * Checks whether a machine has lost its e2d permanently. That blocks a CA rotation, which needs
  * every member.
  */
-function isForsaken({ isGone, isE2dGone }: SimulatedMachine): boolean {
+function hasLostE2d({ isGone, isE2dGone }: SimulatedMachine): boolean {
   return isGone || isE2dGone;
 }

@@ -1,6 +1,6 @@
 import { clusterRecordKey } from '../../etcd/membership/keys.ts';
 import type { DataDir } from '../etcd/disk.ts';
-import { stateOf } from '../etcd/durability.ts';
+import { replayLog } from '../etcd/durability.ts';
 import { writeName, writesIn } from '../etcd/writes.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
@@ -10,7 +10,7 @@ import type { Checker, Violation } from './checker.ts';
  * is served. This applies even if more disks were temporarily unavailable or lost than quorum
  * tolerates.
  */
-export class InService implements Checker {
+export class ServedWritesChecker implements Checker {
   readonly violations: Violation[] = [];
 
   finish(world: World): void {
@@ -46,16 +46,16 @@ function servedWrites({ etcd, clusterIds }: World): ReadonlySet<string> | null {
  */
 function writesOnDisks(world: World): ReadonlySet<string> {
   const { machines, givenUp } = world;
-  const held = machines
+  const dataDirs = machines
     .filter(({ isGone }) => !isGone)
     .flatMap(({ disk }) => [disk.kept, ...disk.aside.map(({ data }) => data)])
     .filter((data) => data !== null)
     .filter((data) => !(givenUp.has(lineageOf(data)) && world.hasSuccessor(data.clusterId)));
-  return new Set(held.flatMap(({ log }) => [...writesIn(log)]));
+  return new Set(dataDirs.flatMap(({ log }) => [...writesIn(log)]));
 }
 
 export function lineageOf(data: DataDir): string {
-  const record = stateOf(data, 'committed').get(clusterRecordKey);
+  const record = replayLog(data, 'committed').get(clusterRecordKey);
   if (record === null) return '';
   return (JSON.parse(record.value) as { readonly lineage: string }).lineage;
 }

@@ -7,14 +7,14 @@ import type { World } from '../world.ts';
  * The shortest isolation that can lead to two clusters. Members stop stepping down after 10 s with
  * quorum (S15), and gossip may need half of that to find a node again.
  */
-const shortestIsolationMs = 5_000;
+const minIsolationMs = 5_000;
 
 /**
  * Finds clusters that an operator replaced with `e2d recover`, but that kept a quorum while they
  * could not learn of the replacement. Only then may two clusters serve (S15). It uses processes,
  * links, disks and the operator's requests, and nothing that e2d reports.
  */
-export class Isolation {
+export class IsolationTracker {
   /** The start of the current isolation of each replaced cluster. */
   readonly #sinceMs = new Map<ClusterId, number>();
   readonly #isolated = new Set<ClusterId>();
@@ -25,7 +25,7 @@ export class Isolation {
     for (const clusterId of world.replaced) {
       if (this.#isolated.has(clusterId)) continue;
       const sinceMs = this.#sinceMs.get(clusterId) ?? nowMs;
-      if (nowMs - sinceMs >= shortestIsolationMs && world.hasSuccessor(clusterId)) {
+      if (nowMs - sinceMs >= minIsolationMs && world.hasSuccessor(clusterId)) {
         this.#isolated.add(clusterId);
       } else if (!canReachSuccessor(world, clusterId) && hasQuorum(world, clusterId)) {
         this.#sinceMs.set(clusterId, sinceMs);

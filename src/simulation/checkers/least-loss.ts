@@ -7,12 +7,12 @@ import type { StatedLoss, WorldEvent } from '../events.ts';
 import { servingClusters } from '../health.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
-import { type Restorable, restorableSources } from './restorable.ts';
+import { type RestoreSource, restorableSources } from './restorable.ts';
 
 /** The acknowledged writes of one cluster, and the restore sources at one point in time. */
-interface Stock {
+interface Inventory {
   readonly histories: readonly (readonly AcknowledgedWrite[])[];
-  readonly sources: readonly Restorable[];
+  readonly sources: readonly RestoreSource[];
 }
 
 /**
@@ -20,13 +20,13 @@ interface Stock {
  * acknowledged writes than the most complete source lacked (S15). It must not lose a restorable
  * write unless the confirmation said so.
  */
-export class LeastLoss implements Checker {
+export class MinimalLossChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
   /** The writes that each restored cluster started with. Its disks may be lost later. */
   readonly #inherited = new Map<ClusterId, ReadonlySet<string>>();
-  #onArrival: Stock | null = null;
-  #confirmed: (Stock & { readonly loss: StatedLoss }) | null = null;
+  #onArrival: Inventory | null = null;
+  #confirmed: (Inventory & { readonly loss: StatedLoss }) | null = null;
 
   constructor(world: () => World) {
     this.#world = world;
@@ -46,8 +46,9 @@ export class LeastLoss implements Checker {
   }
 
   happened(event: WorldEvent): void {
-    if (event.kind === 'operatorArrived') this.#onArrival = this.#takeStock();
-    if (event.kind === 'confirmed') this.#confirmed = { ...this.#takeStock(), loss: event.loss };
+    if (event.kind === 'operatorArrived') this.#onArrival = this.#takeInventory();
+    if (event.kind === 'confirmed')
+      this.#confirmed = { ...this.#takeInventory(), loss: event.loss };
   }
 
   finish(world: World): void {
@@ -60,7 +61,7 @@ export class LeastLoss implements Checker {
     }
   }
 
-  #takeStock(): Stock {
+  #takeInventory(): Inventory {
     const world = this.#world();
     this.look(world);
     const writes = world.acknowledged.filter(isClientWrite);
@@ -72,7 +73,7 @@ export class LeastLoss implements Checker {
 
   #avoidableLoss(served: ReadonlySet<string>): string | null {
     const { histories = [], sources = [] } = this.#onArrival ?? {};
-    return unlessOneIsFine(histories, (history) => {
+    return errorIfAllFail(histories, (history) => {
       const lost = missingFrom(served, history).length;
       const [best] = sources
         .map(({ name, writes }) => ({ name, lacks: missingFrom(writes, history).length }))
@@ -85,7 +86,7 @@ export class LeastLoss implements Checker {
   #unstatedLoss(served: ReadonlySet<string>): string | null {
     if (this.#confirmed === null) return null;
     const { histories, sources, loss } = this.#confirmed;
-    return unlessOneIsFine(histories, (history) => {
+    return errorIfAllFail(histories, (history) => {
       const unstated = missingFrom(served, history)
         .filter((write) => sources.some(({ writes }) => writes.has(nameOf(write))))
         .filter((write) => !covers(loss, Number(write.revision)));
@@ -108,9 +109,9 @@ function currentClusters(world: World): readonly ClusterId[] {
 }
 
 /** When two clusters serve, the operator may keep either of them. */
-function unlessOneIsFine<T>(items: readonly T[], problemOf: (item: T) => string | null) {
-  const problems = items.map(problemOf);
-  return problems.includes(null) ? null : (problems[0] ?? null);
+function errorIfAllFail<T>(items: readonly T[], errorOf: (item: T) => string | null) {
+  const errors = items.map(errorOf);
+  return errors.includes(null) ? null : (errors[0] ?? null);
 }
 
 function covers(loss: StatedLoss, revision: number): boolean {
@@ -126,6 +127,6 @@ function nameOf({ key, value }: AcknowledgedWrite): string {
   return writeName(key, value ?? '');
 }
 
-function missingFrom(held: ReadonlySet<string>, writes: readonly AcknowledgedWrite[]) {
-  return writes.filter((write) => !held.has(nameOf(write)));
+function missingFrom(present: ReadonlySet<string>, writes: readonly AcknowledgedWrite[]) {
+  return writes.filter((write) => !present.has(nameOf(write)));
 }

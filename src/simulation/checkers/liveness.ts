@@ -14,7 +14,7 @@ import type { SimulatedMachine } from '../simulated-machine.ts';
 import { statusOf } from '../status-of.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
-import { Isolation } from './isolation.ts';
+import { IsolationTracker } from './isolation.ts';
 import { lineageIn } from './store-kept.ts';
 import { intactSnapshots } from './stored-changes.ts';
 
@@ -22,13 +22,13 @@ import { intactSnapshots } from './stored-changes.ts';
  * Checks that the cluster becomes healthy once all faults are healed, unless the world gives a
  * reason to wait. A node that waits must also name its rule, but naming one is not a reason.
  */
-export class Liveness implements Checker {
+export class LivenessChecker implements Checker {
   readonly violations: Violation[] = [];
   /** True when the cluster was healthy at the end. */
   isWell = false;
   /** The name, state and blocker of each node that is unhealthy at the end. */
   stands: readonly string[] = [];
-  readonly #isolation = new Isolation();
+  readonly #isolation = new IsolationTracker();
   /** The removed members of each cluster that may count toward the hourly limit (S14). */
   readonly #removed = new Map<ClusterId, Set<MemberId>>();
 
@@ -55,11 +55,12 @@ export class Liveness implements Checker {
     this.stands = unhealthy.map(describeNode);
     const isSplit = clustersOf(serving).length > 1;
     if (isSplit) this.#checkSplit(world, serving);
-    const stuck = unhealthy.filter((one) => isUnresponsive(one) || waitOf(one) === null);
-    for (const machine of stuck) this.#blame(world, describeNode(machine));
+    const stuck = unhealthy.filter((one) => isUnresponsive(one) || blockerOf(one) === null);
+    for (const machine of stuck) this.#reportViolation(world, describeNode(machine));
     if (stuck.length > 0 || (isSplit && unhealthy.length === 0)) return;
-    const stall = this.#stall(world, { serving, unhealthy });
-    if (stall !== null) this.#blame(world, `${stall}: ${this.stands.join('; ')}`);
+    const stallMessage = this.#stallReason(world, { serving, unhealthy });
+    if (stallMessage !== null)
+      this.#reportViolation(world, `${stallMessage}: ${this.stands.join('; ')}`);
   }
 
   /**
@@ -69,16 +70,16 @@ export class Liveness implements Checker {
   #checkSplit(world: World, serving: readonly SimulatedMachine[]): void {
     const ids = world.clusterIds.filter((id) => clustersOf(serving).includes(id));
     if (!ids.slice(0, -1).every((id) => this.#isolation.wasIsolated(id))) {
-      this.#blame(
+      this.#reportViolation(
         world,
         `clusters ${ids.join(', ')} are all serving, and no partition explains it`,
       );
       return;
     }
     for (const machine of expectedMachines(world).filter((one) => serving.includes(one))) {
-      const wait = waitOf(machine);
-      if (!isUnresponsive(machine) && wait?.rule === 'S15' && wait.command !== null) continue;
-      this.#blame(
+      const blocker = blockerOf(machine);
+      if (!isUnresponsive(machine) && blocker?.rule === 'S15' && blocker.command !== null) continue;
+      this.#reportViolation(
         world,
         `two clusters are serving, but ${machine.name} does not ask for an operator`,
       );
@@ -86,11 +87,11 @@ export class Liveness implements Checker {
   }
 
   /** Returns why the unhealthy nodes should have recovered, or null if they may keep waiting. */
-  #stall(world: World, { serving, unhealthy }: Nodes): string | null {
-    const isWhole = world.machines.every(
+  #stallReason(world: World, { serving, unhealthy }: Nodes): string | null {
+    const hasAllData = world.machines.every(
       ({ disk, dataLost }) => !dataLost && disk.state !== 'unreadable',
     );
-    if (isWhole && !isBootstrapBlocked(world)) {
+    if (hasAllData && !isBootstrapBlocked(world)) {
       return 'no data was lost, but the cluster is not healthy';
     }
     if (unhealthy.some((machine) => hasQuorumOfDisks(world, machine, serving))) {
@@ -118,7 +119,7 @@ export class Liveness implements Checker {
     );
   }
 
-  #blame({ time }: World, sentence: string): void {
+  #reportViolation({ time }: World, sentence: string): void {
     this.violations.push({ rule: 'liveness', sentence, atMs: time.nowMs() });
   }
 }
@@ -163,13 +164,13 @@ function canRestore(world: World): boolean {
   if (store === null || clusterId === undefined || other !== undefined) return false;
   const isReady = ({ disk, identity, config }: SimulatedMachine) =>
     disk.isEmpty && identity?.clusterId === clusterId && config.snapshots?.restorePolicy === 'auto';
-  const own = intactSnapshots(store).filter(
+  const ownSnapshots = intactSnapshots(store).filter(
     ({ keyspace }) => keyspace.clusterId === clusterId && lineageIn(keyspace) !== null,
   );
   return (
     expectedMachines(world).filter(isReady).length === machines.length &&
-    own.length > 0 &&
-    own.length === store.entries.length &&
+    ownSnapshots.length > 0 &&
+    ownSnapshots.length === store.entries.length &&
     store.damagedSegments.size === 0
   );
 }
@@ -180,7 +181,7 @@ function isBootstrapBlocked({ clusterIds, store }: World): boolean {
 }
 
 /** Returns what `e2d status` shows that the node waits for. */
-function waitOf(machine: SimulatedMachine): StatusReport['waitingFor'] {
+function blockerOf(machine: SimulatedMachine): StatusReport['waitingFor'] {
   return statusOf(machine)?.waitingFor ?? null;
 }
 
@@ -189,9 +190,9 @@ export function describeNode(machine: SimulatedMachine): string {
   if (life === null) return `${name} is not running`;
   const state = statePath(life.node.driver.snapshot.value);
   if (isUnresponsive(machine)) return `${name} is stuck in ${state}`;
-  const wait = waitOf(machine);
-  const reason = wait
-    ? `is waiting under rule ${wait.rule}: ${wait.sentence}`
+  const blocker = blockerOf(machine);
+  const reason = blocker
+    ? `is waiting under rule ${blocker.rule}: ${blocker.sentence}`
     : 'gives no reason for waiting';
   return `${name} is in ${state}, and ${reason}`;
 }

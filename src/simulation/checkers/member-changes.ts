@@ -4,13 +4,13 @@ import type { RuleId } from '../../../machines/rules.ts';
 import { parseClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import { clusterRecordKey } from '../../etcd/membership/keys.ts';
 import type { ConfigChangeEvent } from '../etcd/events.ts';
-import type { ClusterDraft, World } from '../world.ts';
+import type { ClusterSettings, World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { wereKeysDeleted } from './deleted-keys.ts';
-import { Presence } from './presence.ts';
+import { ReachabilityTracker } from './presence.ts';
 
 const hourMs = 3_600_000;
-interface Removed {
+interface Removal {
   readonly atMs: number;
   readonly memberId: string;
   readonly peerUrl: string;
@@ -34,17 +34,17 @@ const evidenceMaxAgeMs = 2_500;
  * Checks S10 to S14 when a leader appends a membership change to its log. It uses the true state of
  * the world, not what any node believes.
  */
-export class MemberChanges implements Checker {
+export class MembershipChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
-  readonly #draft: ClusterDraft;
+  readonly #draft: ClusterSettings;
   /** All removals, by cluster. A restore resets the count, because it clears e2d's keys (S5). */
-  readonly #removals = new Map<ClusterId, readonly Removed[]>();
+  readonly #removals = new Map<ClusterId, readonly Removal[]>();
   /** When each learner was added, by member ID. */
   readonly #addedAtMs = new Map<string, number>();
-  readonly #presence = new Presence();
+  readonly #presence = new ReachabilityTracker();
 
-  constructor(draft: ClusterDraft, world: () => World) {
+  constructor(draft: ClusterSettings, world: () => World) {
     this.#draft = draft;
     this.#world = world;
   }
@@ -52,70 +52,86 @@ export class MemberChanges implements Checker {
   configChanged(event: ConfigChangeEvent): void {
     switch (event.kind) {
       case 'add':
-        this.#blame('S13', event, 'it was added as a voter without being a learner first');
+        this.#reportViolation(
+          'S13',
+          event,
+          'it was added as a voter without being a learner first',
+        );
         break;
       case 'addLearner':
         if (event.learnersBefore.length > 0)
-          this.#blame('S13', event, 'it was added as a second learner');
+          this.#reportViolation('S13', event, 'it was added as a second learner');
         this.#addedAtMs.set(event.memberId, event.atMs);
-        this.#checkPersistence(event);
+        this.#checkLearnerChurn(event);
         break;
       case 'promote':
         this.#checkPromotion(event);
         break;
       case 'remove':
         if (event.votersBefore.includes(event.memberId)) this.#checkRemoval(event);
-        else this.#checkLearnersTime(event);
+        else this.#checkLearnerRemoval(event);
         break;
     }
   }
 
   /** Checks that learners are not added repeatedly without success (S23). */
-  #checkPersistence(event: ConfigChangeEvent): void {
-    const lately = [...this.#addedAtMs.values()].filter((atMs) => atMs > event.atMs - 60_000);
-    if (lately.length !== learnerAdditionLimit) return;
-    this.#blame('S23', event, `${lately.length} learners were added within a minute`);
+  #checkLearnerChurn(event: ConfigChangeEvent): void {
+    const recentAdditions = [...this.#addedAtMs.values()].filter(
+      (atMs) => atMs > event.atMs - 60_000,
+    );
+    if (recentAdditions.length !== learnerAdditionLimit) return;
+    this.#reportViolation(
+      'S23',
+      event,
+      `${recentAdditions.length} learners were added within a minute`,
+    );
   }
 
   #checkPromotion(event: ConfigChangeEvent): void {
     const lag = event.lagEntries;
     // The leader may have advanced a little since the learner was found to be in sync.
     if (lag === null || lag <= 1_000) return;
-    this.#blame('S13', event, `the learner was promoted while ${lag} entries behind`);
+    this.#reportViolation('S13', event, `the learner was promoted while ${lag} entries behind`);
   }
 
   /**
    * Checks that a learner had time to catch up before its removal. A learner whose disk was lost or
    * never written may be replaced immediately (S12).
    */
-  #checkLearnersTime(event: ConfigChangeEvent): void {
+  #checkLearnerRemoval(event: ConfigChangeEvent): void {
     const { memberId, atMs } = event;
-    if (this.#isOrdered(event)) return;
-    const hadMs = atMs - (this.#addedAtMs.get(memberId) ?? Number.NEGATIVE_INFINITY);
-    if (!this.#hasItsData(event) || hadMs >= this.#draft.learnerTimeoutMs * tolerance) return;
-    this.#blame('S13', event, `the learner had only ${Math.round(hadMs)} ms to catch up`);
+    if (this.#isRequested(event)) return;
+    const elapsedMs = atMs - (this.#addedAtMs.get(memberId) ?? Number.NEGATIVE_INFINITY);
+    if (!this.#hasItsData(event) || elapsedMs >= this.#draft.learnerTimeoutMs * tolerance) return;
+    this.#reportViolation(
+      'S13',
+      event,
+      `the learner had only ${Math.round(elapsedMs)} ms to catch up`,
+    );
   }
 
   #checkRemoval(event: ConfigChangeEvent): void {
     const { votersBefore, learnersBefore, memberId } = event;
     if (learnersBefore.length > 0)
-      this.#blame('S14', event, 'it was removed while a learner was joining');
-    if (this.#isOrdered(event)) {
-      this.#checkFarewell(event);
+      this.#reportViolation('S14', event, 'it was removed while a learner was joining');
+    if (this.#isRequested(event)) {
+      this.#checkRequestedRemoval(event);
       return;
     }
     const healthyBefore = this.#knownHealthy(event);
     const before = quorumMargin(healthyBefore.length, votersBefore.length);
-    const left = votersBefore.filter((id) => id !== memberId);
-    const healthyLeft = healthyBefore.filter((id) => id !== memberId);
-    const after = quorumMargin(healthyLeft.length, left.length);
-    if (before < 0) this.#blame('S11', event, 'the cluster had no quorum before the removal');
+    const remainingVoters = votersBefore.filter((id) => id !== memberId);
+    const remainingHealthy = healthyBefore.filter((id) => id !== memberId);
+    const after = quorumMargin(remainingHealthy.length, remainingVoters.length);
+    if (before < 0)
+      this.#reportViolation('S11', event, 'the cluster had no quorum before the removal');
     if (after < 0 || after < before) {
-      this.#blame('S11', event, `the quorum margin drops from ${before} to ${after}`);
+      this.#reportViolation('S11', event, `the quorum margin drops from ${before} to ${after}`);
     }
-    if (healthyBefore.includes(memberId)) this.#blame('S11', event, 'it was removed while healthy');
+    if (healthyBefore.includes(memberId))
+      this.#reportViolation('S11', event, 'it was removed while healthy');
     this.#checkLimit(event);
-    this.#checkAbsence(event);
+    this.#checkDowntime(event);
   }
 
   /** Checks the hourly limit on automatic removals (S14). */
@@ -136,7 +152,7 @@ export class MemberChanges implements Checker {
     const raised = world.machines.map(({ maxRemovalsPerHour }) => maxRemovalsPerHour ?? 0);
     const cap = Math.max(this.#draft.maxRemovalsPerHour, ...raised);
     if (size < cap) return;
-    this.#blame(
+    this.#reportViolation(
       'S14',
       event,
       `${size} members were already removed within the hour, and the limit is ${cap}`,
@@ -148,7 +164,7 @@ export class MemberChanges implements Checker {
    * cluster record shows that the request is still active. It is not proof on its own, because e2d
    * also writes that record.
    */
-  #isOrdered(event: ConfigChangeEvent): boolean {
+  #isRequested(event: ConfigChangeEvent): boolean {
     const { clusterId, memberId, votersBefore, learnersBefore } = event;
     const { etcd, askedToLeave, requestedSizes } = this.#world();
     const value = etcd.durable(clusterId).get(clusterRecordKey);
@@ -160,23 +176,23 @@ export class MemberChanges implements Checker {
   }
 
   /** Checks that a healthy member leaves only while all others are healthy (S25). */
-  #checkFarewell(event: ConfigChangeEvent): void {
+  #checkRequestedRemoval(event: ConfigChangeEvent): void {
     const { healthyBefore, votersBefore, memberId, leaderId } = event;
-    if (memberId === leaderId) this.#blame('S25', event, 'the leader was removed');
-    if (!healthyBefore.includes(memberId) || this.#awayMs(event) > 0) return;
+    if (memberId === leaderId) this.#reportViolation('S25', event, 'the leader was removed');
+    if (!healthyBefore.includes(memberId) || this.#unreachableMs(event) > 0) return;
     const members = this.#world().etcd.clusters().get(event.clusterId)?.members ?? [];
-    const away = members.filter(
+    const unreachable = members.filter(
       (member) =>
         member.id !== memberId &&
         votersBefore.includes(member.id) &&
         !healthyBefore.includes(member.id) &&
-        this.#awayMs({ ...event, member }) > evidenceMaxAgeMs,
+        this.#unreachableMs({ ...event, member }) > evidenceMaxAgeMs,
     );
-    if (away.length === 0) return;
-    this.#blame(
+    if (unreachable.length === 0) return;
+    this.#reportViolation(
       'S25',
       event,
-      `it was removed although ${away.map(({ name }) => name).join()} had long been unreachable`,
+      `it was removed although ${unreachable.map(({ name }) => name).join()} had long been unreachable`,
     );
   }
 
@@ -186,11 +202,13 @@ export class MemberChanges implements Checker {
    */
   #knownHealthy(event: ConfigChangeEvent): readonly string[] {
     const { healthyBefore, memberId } = event;
-    return this.#awayMs(event) > 0 ? healthyBefore.filter((id) => id !== memberId) : healthyBefore;
+    return this.#unreachableMs(event) > 0
+      ? healthyBefore.filter((id) => id !== memberId)
+      : healthyBefore;
   }
 
   /** Returns how long the member has been unreachable from the leader, in milliseconds. */
-  #awayMs({ member, leaderId, atMs }: ConfigChangeEvent): number {
+  #unreachableMs({ member, leaderId, atMs }: ConfigChangeEvent): number {
     const { machines } = this.#world();
     const observed = machines.find(({ config }) => isListedAt(member, config.urls.peerAdvertise));
     const leader = machines.find(({ disk }) => disk.data?.memberId === leaderId);
@@ -199,11 +217,11 @@ export class MemberChanges implements Checker {
   }
 
   /** Checks that a removed member was down for the whole timeout (S11), or lost its data (S12). */
-  #checkAbsence(event: ConfigChangeEvent): void {
+  #checkDowntime(event: ConfigChangeEvent): void {
     if (!this.#hasItsData(event)) return;
-    const awayMs = this.#awayMs(event);
+    const awayMs = this.#unreachableMs(event);
     if (awayMs >= this.#draft.healthCheckTimeoutMs * tolerance) return;
-    this.#blame(
+    this.#reportViolation(
       'S11',
       event,
       `it still has its data and was unreachable for only ${Math.round(awayMs)} ms`,
@@ -221,11 +239,11 @@ export class MemberChanges implements Checker {
     this.#presence.look(world);
   }
 
-  #blame(
+  #reportViolation(
     rule: RuleId,
     { memberId, atMs }: Pick<ConfigChangeEvent, 'memberId' | 'atMs'>,
-    why: string,
+    reason: string,
   ): void {
-    this.violations.push({ rule, sentence: `member ${memberId}: ${why}`, atMs });
+    this.violations.push({ rule, sentence: `member ${memberId}: ${reason}`, atMs });
   }
 }

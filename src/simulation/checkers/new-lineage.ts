@@ -2,7 +2,7 @@ import type { ClusterId } from '../../../machines/facts.ts';
 import { largest } from '../../../machines/largest.ts';
 import type { RuleId } from '../../../machines/rules.ts';
 import { clusterRecordKey, snapshotMarkerKey, volatilePrefix } from '../../etcd/membership/keys.ts';
-import { stateOf } from '../etcd/durability.ts';
+import { replayLog } from '../etcd/durability.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
@@ -16,7 +16,7 @@ type Restored = NonNullable<ReturnType<typeof restoredFrom>>;
  * e2d keys remain, it records its source snapshot, and its revisions are higher than any that a
  * client has seen.
  */
-export class NewLineage implements Checker {
+export class NewLineageChecker implements Checker {
   readonly violations: Violation[] = [];
 
   finish(world: World): void {
@@ -24,47 +24,48 @@ export class NewLineage implements Checker {
       const log = world.etcd.electable(clusterId);
       const origin = log === null ? null : restoredFrom(log);
       if (log === null || origin === null) continue;
-      const { keys } = stateOf(log, 'committed');
-      const blame = (sentence: string) => this.#blame(world, 'S5', `${clusterId}: ${sentence}`);
+      const { keys } = replayLog(log, 'committed');
+      const report = (sentence: string) =>
+        this.#reportViolation(world, 'S5', `${clusterId}: ${sentence}`);
       this.#checkRevision(world, clusterId, origin);
       const record = keys.get(clusterRecordKey);
-      const lineage = record === undefined ? null : textIn(record.value, 'lineage');
+      const lineage = record === undefined ? null : jsonField(record.value, 'lineage');
       // No node has finished the restore by rewriting the record yet.
       if (lineage === lineageIn(origin.keyspace) && (record?.modRevision ?? 0) <= origin.revision) {
         continue;
       }
       if (lineage !== origin.planId)
-        blame(`its record has lineage ${lineage}, not ${origin.planId}`);
+        report(`its record has lineage ${lineage}, not ${origin.planId}`);
       for (const [key, { modRevision }] of keys) {
         if (!key.startsWith(volatilePrefix) || modRevision > origin.revision) continue;
-        blame(`${key} is left over from the snapshot's cluster`);
+        report(`${key} is left over from the snapshot's cluster`);
       }
       const marker = keys.get(snapshotMarkerKey);
       if (marker === undefined && wereKeysDeleted(world, clusterId)) continue;
-      if (marker === undefined || textIn(marker.value, 'sha256') !== origin.keyspace.sha256) {
-        blame(`${snapshotMarkerKey} does not identify the restored snapshot`);
+      if (marker === undefined || jsonField(marker.value, 'sha256') !== origin.keyspace.sha256) {
+        report(`${snapshotMarkerKey} does not identify the restored snapshot`);
       }
     }
   }
 
   #checkRevision(world: World, clusterId: ClusterId, { keyspace, revision }: Restored): void {
-    const shown = world.etcd.acknowledged
+    const seenRevisions = world.etcd.acknowledged
       .filter((write) => write.clusterId === keyspace.clusterId)
       .map((write) => Number(write.revision));
-    const highest = largest(shown);
+    const highest = largest(seenRevisions);
     if (revision > highest) return;
-    this.#blame(
+    this.#reportViolation(
       world,
       'S5',
       `${clusterId} started at revision ${revision}, but clients had already seen ${highest}`,
     );
   }
 
-  #blame({ time }: World, rule: RuleId, sentence: string): void {
+  #reportViolation({ time }: World, rule: RuleId, sentence: string): void {
     this.violations.push({ rule, sentence, atMs: time.nowMs() });
   }
 }
 
-function textIn(value: string, name: string): unknown {
+function jsonField(value: string, name: string): unknown {
   return (JSON.parse(value) as Readonly<Record<string, unknown>>)[name];
 }

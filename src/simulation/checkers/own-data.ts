@@ -1,15 +1,15 @@
 import type { DriverEntry } from '../../runtime/driver.ts';
-import type { Life } from '../life.ts';
+import type { SimulatedE2dProcess } from '../life.ts';
 import type { Checker, Violation } from './checker.ts';
 
 /**
  * Checks that no node moves aside readable data of a member that its cluster still lists, unless
  * an operator asked to rebuild that cluster and the new cluster has started.
  */
-export class OwnDataKept implements Checker {
+export class DataKeptChecker implements Checker {
   readonly violations: Violation[] = [];
 
-  stepped({ machine }: Life, { effects }: DriverEntry): void {
+  stepped({ machine }: SimulatedE2dProcess, { effects }: DriverEntry): void {
     if (!effects.some((effect) => effect.kind === 'start' && effect.src === 'moveDataAside'))
       return;
     const { disk, world, name } = machine;

@@ -4,7 +4,7 @@ import type { World } from '../world.ts';
 /** How long a member can be back without a node noticing, between two member probes. */
 const unnoticedMs = 5_000;
 
-interface Absence {
+interface Outage {
   /** When the other machine's etcd became unreachable for the observer. */
   readonly sinceMs: number;
   /** When it became reachable again, or null while it is still unreachable. */
@@ -15,30 +15,30 @@ interface Absence {
  * Tracks which machine can reach which etcd, and since when it cannot. This is the true state, not
  * what the nodes believe.
  */
-export class Presence {
+export class ReachabilityTracker {
   /** The latest absence of each pair of machines, by `observer>observed`. */
-  readonly #absences = new Map<string, Absence>();
+  readonly #outages = new Map<string, Outage>();
 
   /** Must be called frequently. */
   look(world: World): void {
     const { machines, time } = world;
     for (const observer of machines) {
       for (const observed of machines) {
-        const hears = isEtcdRunning(observed) && areConnected(world, observer, observed);
-        this.#note(`${observer.name}>${observed.name}`, hears, time.nowMs());
+        const isReachable = isEtcdRunning(observed) && areConnected(world, observer, observed);
+        this.#record(`${observer.name}>${observed.name}`, isReachable, time.nowMs());
       }
     }
   }
 
-  #note(pair: string, hears: boolean, atMs: number): void {
-    const last = this.#absences.get(pair);
-    if (hears) {
+  #record(pair: string, isReachable: boolean, atMs: number): void {
+    const last = this.#outages.get(pair);
+    if (isReachable) {
       if (last?.backMs === null) last.backMs = atMs;
       return;
     }
     if (last?.backMs === null) return;
     const wentUnnoticed = last !== undefined && atMs - last.backMs < unnoticedMs;
-    this.#absences.set(pair, { sinceMs: wentUnnoticed ? last.sinceMs : atMs, backMs: null });
+    this.#outages.set(pair, { sinceMs: wentUnnoticed ? last.sinceMs : atMs, backMs: null });
   }
 
   /**
@@ -46,9 +46,9 @@ export class Presence {
    * if it is reachable. An absence that ended within `graceMs` still counts.
    */
   awayMs(observer: string, observed: string, atMs: number, graceMs: number): number {
-    const absence = this.#absences.get(`${observer}>${observed}`);
-    if (absence === undefined) return 0;
-    const isOver = absence.backMs !== null && atMs - absence.backMs > graceMs;
-    return isOver ? 0 : atMs - absence.sinceMs;
+    const outage = this.#outages.get(`${observer}>${observed}`);
+    if (outage === undefined) return 0;
+    const hasEnded = outage.backMs !== null && atMs - outage.backMs > graceMs;
+    return hasEnded ? 0 : atMs - outage.sinceMs;
   }
 }

@@ -1,6 +1,6 @@
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
-import type { Life } from '../life.ts';
+import type { SimulatedE2dProcess } from '../life.ts';
 import type { Checker, Violation } from './checker.ts';
 
 /**
@@ -27,15 +27,15 @@ const observers: ReadonlySet<string> = new Set([
 const minReasonLength = 11;
 
 /** Checks that every effect starts with a rule and a message that explain it. */
-export class Reasons implements Checker {
+export class EffectReasonChecker implements Checker {
   readonly violations: Violation[] = [];
 
-  stepped({ machine }: Life, { effects }: DriverEntry): void {
+  stepped({ machine }: SimulatedE2dProcess, { effects }: DriverEntry): void {
     for (const effect of effects) {
       if (effect.kind !== 'start') continue;
       if (observers.has(effect.src)) continue;
-      const { sentence: why = '' } = ownReasonOf(effect) ?? {};
-      if (why.length >= minReasonLength) continue;
+      const { sentence: message = '' } = ownReasonOf(effect) ?? {};
+      if (message.length >= minReasonLength) continue;
       const sentence = `${machine.name} started ${effect.id} without a reason`;
       this.violations.push({ rule: 'reason', sentence, atMs: machine.world.time.nowMs() });
     }

@@ -4,8 +4,8 @@ import type { StepEffect } from '../../../machines/runtime/run-chart.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
-import { type Coverage, countMarks, markedCharts, tally } from '../coverage.ts';
-import type { Life } from '../life.ts';
+import { type Coverage, increment, instrumentedCharts, transitionCounter } from '../coverage.ts';
+import type { SimulatedE2dProcess } from '../life.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
@@ -13,14 +13,14 @@ import type { Checker, Violation } from './checker.ts';
  * Checks that replaying the recorded JSON events of each e2d process gives the same states, effects
  * and context. Also counts which parts of the chart the runs reached.
  */
-export class Replay implements Checker {
+export class ReplayChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #coverage: Coverage;
-  readonly #charts: ReturnType<typeof markedCharts>;
+  readonly #charts: ReturnType<typeof instrumentedCharts>;
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
-    this.#charts = markedCharts(coverage);
+    this.#charts = instrumentedCharts(coverage);
   }
 
   finish(world: World): void {
@@ -32,15 +32,15 @@ export class Replay implements Checker {
     }
   }
 
-  #divergence({ machine, settings, entries }: Life): string | null {
+  #divergence({ machine, settings, entries }: SimulatedE2dProcess): string | null {
     let current: NodeSnapshot | null = null;
     let value: unknown = null;
-    const count = countMarks(this.#coverage);
+    const count = transitionCounter(this.#coverage);
     for (const { seq, event, snapshot, effects } of entries) {
       const step: Step =
         current === null
           ? firstStep(settings, this.#charts)
-          : nextStep(current, plain(event), count);
+          : nextStep(current, jsonClone(event), count);
       current = step.snapshot;
       this.#countReasons(step.effects);
       if (current.value !== value) this.#countStates(current);
@@ -60,24 +60,24 @@ export class Replay implements Checker {
   #countStates(snapshot: NodeSnapshot): void {
     const { charts, context } = snapshot;
     for (const { id } of Object.values(charts).flatMap((chart) => chart._nodes)) {
-      tally(this.#coverage.states, id);
+      increment(this.#coverage.states, id);
       if (!this.#coverage.samples.has(id)) {
-        this.#coverage.samples.set(id, plain(checkpointOf(snapshot)));
+        this.#coverage.samples.set(id, jsonClone(checkpointOf(snapshot)));
       }
     }
-    if (context.decision !== null) tally(this.#coverage.rules, context.decision.rule);
+    if (context.decision !== null) increment(this.#coverage.rules, context.decision.rule);
     const { lastChange } = context;
-    if (lastChange?.kind === 'refused') tally(this.#coverage.rules, lastChange.refusal.rule);
+    if (lastChange?.kind === 'refused') increment(this.#coverage.rules, lastChange.refusal.rule);
   }
 
   #countReasons(effects: readonly StepEffect[]): void {
     for (const effect of effects) {
       const reason = ownReasonOf(effect);
-      if (reason !== null) tally(this.#coverage.rules, reason.rule);
+      if (reason !== null) increment(this.#coverage.rules, reason.rule);
     }
   }
 }
 
-function plain<T>(value: T): T {
+function jsonClone<T>(value: T): T {
   return JSON.parse(JSON.stringify(value)) as T;
 }

@@ -6,7 +6,7 @@ import type { World } from '../world.ts';
 import { intactSnapshots, segmentsAfterSnapshot } from './stored-changes.ts';
 
 /** A disk or a backup from which a cluster could be rebuilt. */
-export interface Restorable {
+export interface RestoreSource {
   readonly name: string;
   /** The writes that the rebuilt cluster would have, as `writeName` names them. */
   readonly writes: ReadonlySet<string>;
@@ -16,7 +16,7 @@ export interface Restorable {
  * Returns every readable data directory and every usable backup of our clusters. It reads the
  * simulated disks and objects directly, and uses neither e2d's ranking nor its restore planner.
  */
-export function restorableSources(world: World): readonly Restorable[] {
+export function restorableSources(world: World): readonly RestoreSource[] {
   const disks = world.machines
     .filter(({ isGone }) => !isGone)
     .flatMap(({ name, disk }) =>
@@ -25,10 +25,12 @@ export function restorableSources(world: World): readonly Restorable[] {
   return [...disks, ...backups(world)].filter(({ writes }) => writes.size > 0);
 }
 
-function backups({ store, clusterIds, rollBackCount }: World): readonly Restorable[] {
+function backups({ store, clusterIds, rollBackCount }: World): readonly RestoreSource[] {
   if (store === null) return [];
-  const own = intactSnapshots(store).filter((one) => clusterIds.includes(one.keyspace.clusterId));
-  return own.map((snapshot) => {
+  const ownSnapshots = intactSnapshots(store).filter((one) =>
+    clusterIds.includes(one.keyspace.clusterId),
+  );
+  return ownSnapshots.map((snapshot) => {
     // After all disks were rolled back, two change logs can hold different writes at one revision.
     const logs = rollBackCount > 0 ? [snapshot] : readableLogs(store, snapshot.record.lineage);
     const changes = intactChanges(store, logs);

@@ -11,7 +11,7 @@ import type { DataDir } from '../etcd/disk.ts';
 import { clusterIdOf, memberIdOf } from '../etcd/identifiers.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
 import type { WorldEvent } from '../events.ts';
-import type { Life } from '../life.ts';
+import type { SimulatedE2dProcess } from '../life.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
@@ -27,7 +27,7 @@ function clusterOf({ id, members }: BootstrapPlan): ClusterId {
  * Checks S1, S2, S3, S4 and S9 whenever a disk changes: which data is replaced, by what, and who
  * agreed to it.
  */
-export class Restores implements Checker {
+export class RestoreChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
   /** Restore plans, by the cluster that they create. */
@@ -38,25 +38,26 @@ export class Restores implements Checker {
     { readonly machine: SimulatedMachine; readonly wiped: number }
   >();
   /** The kinds of request that an operator has made. */
-  readonly #requested = new Set<OperatorRestoreRequest['kind']>();
-  readonly #told = new Set<DataDir>();
+  readonly #requestedKinds = new Set<OperatorRestoreRequest['kind']>();
+  readonly #reported = new Set<DataDir>();
 
   constructor(world: () => World) {
     this.#world = world;
   }
 
   happened(event: WorldEvent): void {
-    if (event.kind === 'makingWay') this.#checkWay(this.#machine(event.machine), event.plan);
+    if (event.kind === 'makingWay')
+      this.#checkBeforeInstall(this.#machine(event.machine), event.plan);
     if (event.kind === 'installed') this.#checkInstalled(this.#machine(event.machine), event.plan);
     if (event.kind === 'chosen') this.#checkChoice(event);
-    if (event.kind === 'ordered') this.#requested.add(event.order.kind);
+    if (event.kind === 'ordered') this.#requestedKinds.add(event.order.kind);
   }
 
   /**
    * Checks that a node agrees to a new plan only if the plan matches what the node found in the
    * backup store (S1).
    */
-  stepped({ machine, entries, settings }: Life, { effects }: DriverEntry): void {
+  stepped({ machine, entries, settings }: SimulatedE2dProcess, { effects }: DriverEntry): void {
     if (settings.snapshots === null) return;
     for (const effect of effects) {
       if (effect.kind !== 'start' || effect.src !== 'writeIdentity') continue;
@@ -68,12 +69,15 @@ export class Restores implements Checker {
       const { snapshot } = plan.plan;
       if (this.#world().givenUp.has(snapshot?.replaces ?? '')) continue;
       const found = lastReading(entries);
-      const wanted = snapshot === undefined ? ['empty'] : ['snapshot', 'ambiguous'];
-      if (found !== null && wanted.includes(found)) continue;
+      const expectedReadings = snapshot === undefined ? ['empty'] : ['snapshot', 'ambiguous'];
+      if (found !== null && expectedReadings.includes(found)) continue;
       // An operator's choice of snapshot overrides a failed listing.
-      if (snapshot !== undefined && this.#requested.has('approve')) continue;
+      if (snapshot !== undefined && this.#requestedKinds.has('approve')) continue;
       const what = snapshot === undefined ? 'to create a new cluster' : `to restore ${snapshot.id}`;
-      this.#blame('S1', `${machine.name} agreed ${what}, although the backup store was ${found}`);
+      this.#reportViolation(
+        'S1',
+        `${machine.name} agreed ${what}, although the backup store was ${found}`,
+      );
     }
   }
 
@@ -85,32 +89,41 @@ export class Restores implements Checker {
   }: Extract<WorldEvent, { kind: 'chosen' }>): void {
     if (order === null) return;
     // Other checkers allow more on an operator's request, so e2d must not invent one.
-    if (!this.#requested.has(order.kind)) {
-      this.#blame('S2', `${machine} acts on a request to ${order.kind} that no operator made`);
+    if (!this.#requestedKinds.has(order.kind)) {
+      this.#reportViolation(
+        'S2',
+        `${machine} acts on a request to ${order.kind} that no operator made`,
+      );
     }
     if (order.snapshotId === null || order.snapshotId === snapshotId) return;
     // `ID@REVISION` names a state, and an older snapshot with its changes may lead there too.
     if (parseRestorePointName(order.snapshotId).revision === keyspace.revision) return;
-    this.#blame(
+    this.#reportViolation(
       'S4',
       `${machine} was asked for ${order.snapshotId}, but chose ${snapshotId} (${keyspace.sha256})`,
     );
   }
 
-  #checkWay(machine: SimulatedMachine, plan: BootstrapPlan): void {
+  #checkBeforeInstall(machine: SimulatedMachine, plan: BootstrapPlan): void {
     const { name, disk, identity } = machine;
     if (disk.staged?.planId !== plan.id) {
-      this.#blame('S4', `${name} began installing plan ${plan.id} before its data was staged`);
+      this.#reportViolation(
+        'S4',
+        `${name} began installing plan ${plan.id} before its data was staged`,
+      );
     }
     if (identity?.plan?.plan.id !== plan.id || identity.plan.stage !== 'launched') {
-      this.#blame('S4', `${name} began installing plan ${plan.id} without agreeing to it`);
+      this.#reportViolation(
+        'S4',
+        `${name} began installing plan ${plan.id} without agreeing to it`,
+      );
     }
     const { replaces } = plan.snapshot ?? {};
     if (replaces !== undefined && this.#world().givenUp.has(replaces)) return;
     for (const holder of this.#world().machines) {
       if (!this.#holdsOldData(holder, plan)) continue;
       const sentence = `${name} restores plan ${plan.id}, but ${holder.name} still has its data`;
-      this.#blame('S2', sentence);
+      this.#reportViolation('S2', sentence);
     }
   }
 
@@ -130,17 +143,21 @@ export class Restores implements Checker {
   #checkInstalled({ name, disk }: SimulatedMachine, plan: BootstrapPlan): void {
     this.#plans.set(clusterOf(plan), plan);
     const { data } = disk;
-    if (data === null) return void this.#blame('S4', `${name} has installed nothing`);
+    if (data === null) return void this.#reportViolation('S4', `${name} has installed nothing`);
     this.#checkOrigin(name, data, plan);
   }
 
   #checkOrigin(name: string, data: DataDir, plan: BootstrapPlan): void {
     const origin = restoredFrom(data);
-    const isIt = origin?.planId === plan.id && origin.keyspace.sha256 === plan.snapshot?.sha256;
-    if (isIt || this.#told.has(data)) return;
-    this.#told.add(data);
+    const matchesPlan =
+      origin?.planId === plan.id && origin.keyspace.sha256 === plan.snapshot?.sha256;
+    if (matchesPlan || this.#reported.has(data)) return;
+    this.#reported.add(data);
     const found = origin === null ? 'nothing' : `${origin.keyspace.sha256} by ${origin.planId}`;
-    this.#blame('S4', `${name} restored ${found}, but plan ${plan.id} specifies different content`);
+    this.#reportViolation(
+      'S4',
+      `${name} restored ${found}, but plan ${plan.id} specifies different content`,
+    );
   }
 
   /** Must be called frequently. */
@@ -161,7 +178,7 @@ export class Restores implements Checker {
       if (disk.holds(data)) continue;
       this.#seen.delete(data);
       if (disk.wiped !== wiped) continue;
-      this.#blame('S3', `the data of member ${data.memberId} is gone from ${name}`);
+      this.#reportViolation('S3', `the data of member ${data.memberId} is gone from ${name}`);
     }
   }
 
@@ -171,12 +188,12 @@ export class Restores implements Checker {
     return machine;
   }
 
-  #blame(rule: RuleId, sentence: string): void {
+  #reportViolation(rule: RuleId, sentence: string): void {
     this.violations.push({ rule, sentence, atMs: this.#world().time.nowMs() });
   }
 }
 
-function lastReading(entries: Life['entries']): string | null {
+function lastReading(entries: SimulatedE2dProcess['entries']): string | null {
   for (let at = entries.length - 1; at >= 0; at -= 1) {
     const event = entries[at]?.event;
     if (event?.type === 'store.read') return event['reading'].fact;

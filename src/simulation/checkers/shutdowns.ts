@@ -19,7 +19,7 @@ export function isTakenOver({ store }: World, lineage: string): boolean {
  * Checks S29 when a shutdown record is written: its revision covers every acknowledged write. A
  * record that a returning member has already claimed promises nothing.
  */
-export class Shutdowns implements Checker {
+export class ShutdownChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
 

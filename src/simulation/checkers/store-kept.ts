@@ -4,7 +4,7 @@ import { clusterRecordKey } from '../../etcd/membership/keys.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import type { WorldEvent } from '../events.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
-import { folderOf } from '../store/stored-snapshot.ts';
+import { directoryOf } from '../store/stored-snapshot.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
@@ -37,40 +37,40 @@ export class BackupRetentionChecker implements Checker {
     const { store, machines } = this.#world();
     if (store === null) return;
     for (const { wallSkewMs } of machines) if (wallSkewMs !== 0) this.#skewsMs.add(wallSkewMs);
-    if (event.kind === 'objectCreated') this.#checkNew(store, event);
-    if (event.kind === 'objectRemoved') this.#checkGone(store, event);
+    if (event.kind === 'objectCreated') this.#checkCreated(store, event);
+    if (event.kind === 'objectRemoved') this.#checkRemoved(store, event);
   }
 
-  #checkNew(store: SimulatedStore, { key, lineage }: Change): void {
-    const id = folderOf(key);
+  #checkCreated(store: SimulatedStore, { key, lineage }: Change): void {
+    const id = directoryOf(key);
     if (key !== metaKey(id)) return;
     this.#finishedMs.set(id, this.#world().time.nowMs());
     this.#rollBacksBefore.set(id, this.#world().rollBackCount);
     const record = store.objects.get(recordKey(id));
     const data = store.objects.get(dataKey(id));
     if (record?.kind !== 'record' || data?.kind !== 'data') {
-      this.#blame(`${id} is listed but incomplete`);
+      this.#reportViolation(`${id} is listed but incomplete`);
       return;
     }
     const own = lineageIn(data.keyspace);
     if (record.record.lineage !== lineage || own !== lineage) {
-      this.#blame(
+      this.#reportViolation(
         `${id} was stored under lineage ${record.record.lineage}, but its cluster has lineage ` +
           `${own}`,
       );
     }
     if (data.keyspace.sha256 !== record.record.content.sha256) {
-      this.#blame(`the content of ${id} does not match its record`);
+      this.#reportViolation(`the content of ${id} does not match its record`);
     }
   }
 
-  #checkGone(store: SimulatedStore, { key, lineage }: Change): void {
-    const id = folderOf(key);
+  #checkRemoved(store: SimulatedStore, { key, lineage }: Change): void {
+    const id = directoryOf(key);
     const record = store.objects.get(recordKey(id));
     if (key !== metaKey(id) || record?.kind !== 'record') return;
-    const theirs = record.record.lineage;
-    if (theirs !== lineage) {
-      this.#blame(`${id} of lineage ${theirs} was pruned by lineage ${lineage}`);
+    const snapshotLineage = record.record.lineage;
+    if (snapshotLineage !== lineage) {
+      this.#reportViolation(`${id} of lineage ${snapshotLineage} was pruned by lineage ${lineage}`);
       return;
     }
     this.#checkAge(id);
@@ -79,10 +79,10 @@ export class BackupRetentionChecker implements Checker {
       .filter((entry) => entry.record.lineage === lineage)
       .sort(byHistory);
     if (this.#isNewest(id, own))
-      this.#blame(`${id}, the newest snapshot of ${lineage}, was pruned`);
-    const proven = own.filter(({ proof }) => proof?.outcome === 'proven');
-    if (this.#isNewest(id, proven)) {
-      this.#blame(`${id}, the newest restore-tested snapshot of ${lineage}, was pruned`);
+      this.#reportViolation(`${id}, the newest snapshot of ${lineage}, was pruned`);
+    const verified = own.filter(({ proof }) => proof?.outcome === 'proven');
+    if (this.#isNewest(id, verified)) {
+      this.#reportViolation(`${id}, the newest restore-tested snapshot of ${lineage}, was pruned`);
     }
   }
 
@@ -108,13 +108,13 @@ export class BackupRetentionChecker implements Checker {
     const retention = machines[0]?.config.snapshots?.retention;
     if (retention === undefined || retention.count !== null) return;
     const ageMs = time.nowMs() - (this.#finishedMs.get(id) ?? 0);
-    const shorterMs = this.#skewsMs.size > 1 ? dayMs : uploadMs;
-    if (ageMs + shorterMs >= retention.allMs) return;
+    const toleranceMs = this.#skewsMs.size > 1 ? dayMs : uploadMs;
+    if (ageMs + toleranceMs >= retention.allMs) return;
     const sentence = `${id} was pruned ${Math.round(ageMs / 1_000)} s after it was taken`;
     this.violations.push({ rule: 'S21', sentence, atMs: time.nowMs() });
   }
 
-  #blame(sentence: string): void {
+  #reportViolation(sentence: string): void {
     this.violations.push({ rule: 'S6', sentence, atMs: this.#world().time.nowMs() });
   }
 }

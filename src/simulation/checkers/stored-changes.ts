@@ -1,6 +1,6 @@
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { dataKey } from '../../backup/catalogue/layout.ts';
-import { chainOf, lineageFolder } from '../../backup/chain/stored-chain.ts';
+import { buildChangeLog, lineageDirectory } from '../../backup/chain/stored-chain.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { writeName } from '../etcd/writes.ts';
 import type { WorldEvent } from '../events.ts';
@@ -13,16 +13,16 @@ import type { Checker, Violation } from './checker.ts';
 import { lineageIn } from './store-kept.ts';
 
 /** The time that a healthy cluster may take to back up a change, beyond the configured delay. */
-const storingMs = 2_000;
+const uploadGraceMs = 2_000;
 
-type Chosen = Extract<WorldEvent, { readonly kind: 'chosen' }>;
+type ChosenEvent = Extract<WorldEvent, { readonly kind: 'chosen' }>;
 
 /**
  * Checks the continuous backup. A healthy cluster has backed up all its writes after the delay. An
  * automatic restore never omits a backed-up write, even one after a gap in the change log, for
  * which e2d must wait (S1).
  */
-export class StoredChanges implements Checker {
+export class ChangeLogChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
 
@@ -34,22 +34,25 @@ export class StoredChanges implements Checker {
     if (event.kind === 'chosen' && event.order === null) this.#checkChoice(event);
   }
 
-  #checkChoice({ machine, keyspace, shown = [] }: Chosen): void {
+  #checkChoice({ machine, keyspace, shown = [] }: ChosenEvent): void {
     const world = this.#world();
     const { store } = world;
     const lineage = lineageIn(keyspace);
     if (store === null || lineage === null) return;
-    const has = new Set(keyspace.writes);
-    const [lacking] = intactSnapshots(store)
+    const restoredWrites = new Set(keyspace.writes);
+    const [missingChange] = intactSnapshots(store)
       .filter(({ record }) => record.lineage === lineage)
       .flatMap((entry) => segmentsAfterSnapshot(entry, store))
       .filter(([key, { isForeign }]) => shown.includes(key) && !isForeign)
       .filter(([, { closedAtMs }]) => !world.isForgotten({ atMs: closedAtMs }))
       .flatMap(([, { changes }]) => changes)
-      .filter((change) => !writesOf([change]).every((write) => has.has(write)));
-    if (lacking === undefined) return;
-    const stored = `without revision ${lacking.revision}, which is backed up`;
-    this.#blame('S1', `${machine} automatically chose revision ${keyspace.revision}, ${stored}`);
+      .filter((change) => !writesOf([change]).every((write) => restoredWrites.has(write)));
+    if (missingChange === undefined) return;
+    const stored = `without revision ${missingChange.revision}, which is backed up`;
+    this.#reportViolation(
+      'S1',
+      `${machine} automatically chose revision ${keyspace.revision}, ${stored}`,
+    );
   }
 
   finish(world: World): void {
@@ -61,17 +64,20 @@ export class StoredChanges implements Checker {
       (write) =>
         write.clusterId === clusterId &&
         write.value !== null &&
-        write.atMs < time.nowMs() - delayMs - storingMs,
+        write.atMs < time.nowMs() - delayMs - uploadGraceMs,
     );
     if (due === undefined) return;
     const write = writeName(due.key, due.value ?? '');
     if (intactSnapshots(store).some((one) => writesFrom(one, store).includes(write))) return;
     const seconds = Math.round((time.nowMs() - due.atMs) / 1_000);
     const what = `revision ${due.revision}, written ${seconds} s ago`;
-    this.#blame('liveness', `the cluster is healthy, but its backup cannot restore ${what}`);
+    this.#reportViolation(
+      'liveness',
+      `the cluster is healthy, but its backup cannot restore ${what}`,
+    );
   }
 
-  #blame(rule: Violation['rule'], sentence: string): void {
+  #reportViolation(rule: Violation['rule'], sentence: string): void {
     this.violations.push({ rule, sentence, atMs: this.#world().time.nowMs() });
   }
 }
@@ -89,21 +95,25 @@ export function intactSnapshots(store: SimulatedStore): readonly IntactSnapshot[
   });
 }
 
-function segmentFolder({ id, record }: E2dEntry): string {
-  return `${lineageFolder(record.lineage)}${id}/`;
+function segmentDirectory({ id, record }: E2dEntry): string {
+  return `${lineageDirectory(record.lineage)}${id}/`;
 }
 
 export function segmentsAfterSnapshot(entry: E2dEntry, { segments }: SimulatedStore) {
-  return segments.filter(([key]) => key.startsWith(segmentFolder(entry)));
+  return segments.filter(([key]) => key.startsWith(segmentDirectory(entry)));
 }
 
 /** Returns the writes restorable from a snapshot, plus those after a gap that a fault caused. */
 function writesFrom(entry: IntactSnapshot, store: SimulatedStore): readonly string[] {
-  const behind = segmentsAfterSnapshot(entry, store);
-  const isDamaged = [...store.damagedSegments].some((key) => key.startsWith(segmentFolder(entry)));
-  const listed = behind.map(([key]) => ({ key, sizeBytes: 0 }));
-  const joined = new Set(chainOf(entry.record, listed, []).segments.map(({ key }) => key));
-  const reached = behind.filter(([key]) => isDamaged || joined.has(key));
-  const changes = reached.flatMap(([, segment]) => segment.changes);
+  const laterSegments = segmentsAfterSnapshot(entry, store);
+  const isDamaged = [...store.damagedSegments].some((key) =>
+    key.startsWith(segmentDirectory(entry)),
+  );
+  const listed = laterSegments.map(([key]) => ({ key, sizeBytes: 0 }));
+  const contiguousKeys = new Set(
+    buildChangeLog(entry.record, listed, []).segments.map(({ key }) => key),
+  );
+  const restorableSegments = laterSegments.filter(([key]) => isDamaged || contiguousKeys.has(key));
+  const changes = restorableSegments.flatMap(([, segment]) => segment.changes);
   return [...entry.keyspace.writes, ...writesOf(changes)];
 }

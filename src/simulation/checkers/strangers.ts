@@ -7,17 +7,20 @@ import type { Checker, Violation } from './checker.ts';
  * Checks S22: our e2d never writes to an unrelated etcd, and none of our nodes considers itself a
  * member of one.
  */
-export class Strangers implements Checker {
+export class UnrelatedClusterChecker implements Checker {
   readonly violations: Violation[] = [];
 
   finish(world: World): void {
     for (const [clusterId, disk] of world.strangers) {
-      const done = doneTo(disk, world.neighbourRecords.get(clusterId));
-      if (done !== null)
-        this.#blame(world, `cluster ${clusterId} is an unrelated cluster, but ${done}`);
+      const modification = describeModification(disk, world.neighbourRecords.get(clusterId));
+      if (modification !== null)
+        this.#reportViolation(
+          world,
+          `cluster ${clusterId} is an unrelated cluster, but ${modification}`,
+        );
       for (const { name, identity } of world.machines) {
         if (identity?.clusterId !== clusterId) continue;
-        this.#blame(
+        this.#reportViolation(
           world,
           `${name} considers itself a member of the unrelated cluster ${clusterId}`,
         );
@@ -25,7 +28,7 @@ export class Strangers implements Checker {
     }
   }
 
-  #blame({ time }: World, sentence: string): void {
+  #reportViolation({ time }: World, sentence: string): void {
     this.violations.push({ rule: 'S22', sentence, atMs: time.nowMs() });
   }
 }
@@ -34,10 +37,10 @@ export class Strangers implements Checker {
  * Describes the first change that our e2d made to an unrelated etcd, as a clause for a message.
  * Returns null if there was none.
  */
-function doneTo({ data }: EtcdDisk, ownRecord: string | undefined): string | null {
-  const founding = 1;
+function describeModification({ data }: EtcdDisk, ownRecord: string | undefined): string | null {
+  const initialConfigIndex = 1;
   for (const { command, index } of data?.log ?? []) {
-    if (command.kind === 'config' && index > founding) return 'its members were changed';
+    if (command.kind === 'config' && index > initialConfigIndex) return 'its members were changed';
     if (command.kind !== 'transaction') continue;
     const { success, failure = [] } = command.transaction;
     for (const operation of [...success, ...failure]) {

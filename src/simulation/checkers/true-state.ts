@@ -8,7 +8,7 @@ import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
 /** Checks that the data chosen for a restore is what its cluster really had at that revision. */
-export class TrueState implements Checker {
+export class RestoredStateChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
   /** All data that was ever on a disk. Its log still shows the history after the disk is lost. */

@@ -5,7 +5,7 @@ import type { AcknowledgedWrite } from './events.ts';
 import type { RaftGroup } from './group.ts';
 import type { RaftMember } from './member.ts';
 import type { SimulatedProcess } from './process.ts';
-import type { Answer, Service } from './requests.ts';
+import type { Answer, RequestHandler } from './requests.ts';
 import { type EtcdWorld, hostOf } from './world.ts';
 
 /** A listening etcd process. `member` and `group` are null until it has started up. */
@@ -32,7 +32,7 @@ export class Caller implements Calls {
   readonly nextLeaseId: () => LeaseId;
   readonly #options: CallerOptions;
   readonly #host: string;
-  readonly #underWay = new Set<Call<unknown>>();
+  readonly #inFlight = new Set<Call<unknown>>();
   #closed = false;
 
   constructor(options: CallerOptions) {
@@ -42,13 +42,13 @@ export class Caller implements Calls {
     this.nextLeaseId = options.nextLeaseId;
   }
 
-  readonly call = <T>(service: Service<T>, options: CallOptions = {}): Promise<T> => {
+  readonly call = <T>(service: RequestHandler<T>, options: CallOptions = {}): Promise<T> => {
     return new Promise((resolve, reject) => {
       const call = new Call<T>({ ...this.#options, host: this.#host, service, options });
-      const known = call as Call<unknown>;
-      this.#underWay.add(known);
+      const untypedCall = call as Call<unknown>;
+      this.#inFlight.add(untypedCall);
       call.settle = (outcome) => {
-        this.#underWay.delete(known);
+        this.#inFlight.delete(untypedCall);
         if (outcome instanceof EtcdFault) reject(outcome);
         else resolve(outcome.value);
       };
@@ -59,13 +59,13 @@ export class Caller implements Calls {
 
   readonly close = (): void => {
     this.#closed = true;
-    for (const call of [...this.#underWay]) call.abort();
+    for (const call of [...this.#inFlight]) call.abort();
   };
 }
 
 type CallInput<T> = CallerOptions & {
   readonly host: string;
-  readonly service: Service<T>;
+  readonly service: RequestHandler<T>;
   readonly options: CallOptions;
 };
 
@@ -75,8 +75,8 @@ class Call<T> {
   readonly #input: CallInput<T>;
   readonly #deadlineMs: number;
   #timer: unknown;
-  #over = false;
-  #forgetProcess: () => void = () => undefined;
+  #isFinished = false;
+  #removeExitListener: () => void = () => undefined;
   readonly #onAbort = () => this.abort();
 
   constructor(input: CallInput<T>) {
@@ -89,10 +89,10 @@ class Call<T> {
     const { world, fromHost, host, options } = this.#input;
     options.signal?.addEventListener('abort', this.#onAbort);
     if (world.distrusts?.(fromHost, host)) {
-      const fault = new EtcdFault('unavailable', 'unable to verify the first certificate');
-      this.#at(2 * world.latencyMs(fromHost, host), () => this.#finish(fault));
-    } else if (!world.reaches(fromHost, host)) this.#wait();
-    else this.#at(world.latencyMs(fromHost, host), () => this.#arrive());
+      const error = new EtcdFault('unavailable', 'unable to verify the first certificate');
+      this.#scheduleStep(2 * world.latencyMs(fromHost, host), () => this.#finish(error));
+    } else if (!world.reaches(fromHost, host)) this.#armDeadline();
+    else this.#scheduleStep(world.latencyMs(fromHost, host), () => this.#arrive());
   }
 
   abort(): void {
@@ -100,17 +100,17 @@ class Call<T> {
   }
 
   /** Runs the next step of the call after a delay, unless the deadline comes first. */
-  #at(delayMs: number, step: () => void): void {
+  #scheduleStep(delayMs: number, step: () => void): void {
     const { clock } = this.#input.world;
-    if (clock.nowMs() + delayMs >= this.#deadlineMs) return void this.#wait();
+    if (clock.nowMs() + delayMs >= this.#deadlineMs) return void this.#armDeadline();
     clock.clearTimeout(this.#timer);
     this.#timer = clock.setTimeout(() => {
-      if (!this.#over) step();
+      if (!this.#isFinished) step();
     }, delayMs);
   }
 
   /** Fails the call at its deadline, unless it finishes earlier. */
-  #wait(): void {
+  #armDeadline(): void {
     const { clock } = this.#input.world;
     clock.clearTimeout(this.#timer);
     const fail = () => this.#finish(new EtcdFault('deadline', 'The request timed out.'));
@@ -119,34 +119,34 @@ class Call<T> {
 
   #arrive(): void {
     const { world, fromHost, host, url, listenerAt, service } = this.#input;
-    if (!world.reaches(fromHost, host)) return void this.#wait();
+    if (!world.reaches(fromHost, host)) return void this.#armDeadline();
     const listener = listenerAt(url);
-    if (listener === null) return void this.#refused();
-    this.#wait();
-    this.#forgetProcess = listener.process.atEnd(() => this.#refused());
+    if (listener === null) return void this.#replyRefused();
+    this.#armDeadline();
+    this.#removeExitListener = listener.process.addExitListener(() => this.#replyRefused());
     listener.process.accept(() => {
       const { member, group } = listener;
       // A request that has arrived is processed even if its caller has timed out.
       if (member === null || group === null) return;
-      service(group, member, (answer) => this.#answered(member, answer));
+      service(group, member, (answer) => this.#onAnswer(member, answer));
     });
   }
 
   /** The connection is refused or closed. */
-  #refused(): void {
-    this.#back(0, new EtcdFault('unavailable', 'The connection was refused.'));
+  #replyRefused(): void {
+    this.#sendReply(0, new EtcdFault('unavailable', 'The connection was refused.'));
   }
 
-  #answered({ clusterId }: RaftMember, answer: Answer<T> | EtcdFault): void {
-    this.#forgetProcess();
-    this.#back(answer instanceof EtcdFault ? 0 : (answer.laterMs ?? 0), answer, clusterId);
+  #onAnswer({ clusterId }: RaftMember, answer: Answer<T> | EtcdFault): void {
+    this.#removeExitListener();
+    this.#sendReply(answer instanceof EtcdFault ? 0 : (answer.laterMs ?? 0), answer, clusterId);
   }
 
-  #back(afterMs: number, answer: Answer<T> | EtcdFault, clusterId = ''): void {
-    if (this.#over) return;
+  #sendReply(afterMs: number, answer: Answer<T> | EtcdFault, clusterId = ''): void {
+    if (this.#isFinished) return;
     const { world, fromHost, host } = this.#input;
-    this.#at(afterMs + world.latencyMs(host, fromHost), () => {
-      if (!world.reaches(host, fromHost)) return void this.#wait();
+    this.#scheduleStep(afterMs + world.latencyMs(host, fromHost), () => {
+      if (!world.reaches(host, fromHost)) return void this.#armDeadline();
       this.#acknowledge(answer, clusterId);
       this.#finish(answer);
     });
@@ -161,16 +161,16 @@ class Call<T> {
   }
 
   #finish(outcome: Answer<T> | EtcdFault): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     const { world, options, url } = this.#input;
     world.clock.clearTimeout(this.#timer);
     options.signal?.removeEventListener('abort', this.#onAbort);
-    this.#forgetProcess();
-    this.settle(outcome instanceof EtcdFault ? located(outcome, url) : outcome);
+    this.#removeExitListener();
+    this.settle(outcome instanceof EtcdFault ? withUrl(outcome, url) : outcome);
   }
 }
 
-function located({ code, message }: EtcdFault, url: string): EtcdFault {
+function withUrl({ code, message }: EtcdFault, url: string): EtcdFault {
   return new EtcdFault(code, `${url}: ${message}`);
 }

@@ -1,6 +1,6 @@
 import type { Member, MemberId } from '../../../machines/facts.ts';
 import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
-import { type ConfigChange, memberOf } from './commands.ts';
+import { type ConfigChange, changedMemberId } from './commands.ts';
 import { compareIds } from './identifiers.ts';
 
 /** The member list as one member has applied it. */
@@ -33,23 +33,25 @@ export class ClusterConfig {
 
   /** Returns the error with which etcd rejects a change, or null if it accepts the change. */
   refusalOf(change: ConfigChange): EtcdFault | null {
-    const id = memberOf(change);
-    const known = this.#members.get(id);
+    const id = changedMemberId(change);
+    const existing = this.#members.get(id);
     if (this.removed.has(id)) return notFound();
     if (!('member' in change)) {
-      if (known === undefined) return notFound();
-      if (change.kind === 'update') return this.#refuseUrls(change.peerUrls, id);
-      return change.kind === 'promote' && !known.learner ? notALearner() : null;
+      if (existing === undefined) return notFound();
+      if (change.kind === 'update') return this.#checkPeerUrls(change.peerUrls, id);
+      return change.kind === 'promote' && !existing.learner ? notALearner() : null;
     }
-    if (known !== undefined) return refuse('already-exists', 'member ID already exist');
-    const refusal = this.#refuseUrls(change.member.peerUrls, id);
+    if (existing !== undefined) return serverError('already-exists', 'member ID already exist');
+    const refusal = this.#checkPeerUrls(change.member.peerUrls, id);
     if (refusal !== null) return refusal;
-    const full = change.kind === 'addLearner' && this.#list.some(({ learner }) => learner);
-    return full ? refuse('too-many-learners', 'too many learner members in cluster') : null;
+    const hasLearner = change.kind === 'addLearner' && this.#list.some(({ learner }) => learner);
+    return hasLearner
+      ? serverError('too-many-learners', 'too many learner members in cluster')
+      : null;
   }
 
   apply(change: ConfigChange): void {
-    const id = memberOf(change);
+    const id = changedMemberId(change);
     if ('member' in change) this.#members.set(id, change.member);
     else if (change.kind === 'promote') this.#change(id, { learner: false });
     else if (change.kind === 'update') this.#change(id, { peerUrls: change.peerUrls });
@@ -66,10 +68,10 @@ export class ClusterConfig {
   }
 
   /** Rejects peer URLs that another member already has. */
-  #refuseUrls(peerUrls: readonly string[], id: MemberId): EtcdFault | null {
+  #checkPeerUrls(peerUrls: readonly string[], id: MemberId): EtcdFault | null {
     const others = this.#list.filter((member) => member.id !== id);
     const isTaken = others.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
-    return isTaken ? refuse('already-exists', 'Peer URLs already exists') : null;
+    return isTaken ? serverError('already-exists', 'Peer URLs already exists') : null;
   }
 
   #change(id: MemberId, changes: Partial<Member>): void {
@@ -84,13 +86,13 @@ export class ClusterConfig {
 }
 
 export function notFound(): EtcdFault {
-  return refuse('not-found', 'member not found');
+  return serverError('not-found', 'member not found');
 }
 
 function notALearner(): EtcdFault {
-  return refuse('not-learner', 'can only promote a learner member');
+  return serverError('not-learner', 'can only promote a learner member');
 }
 
-function refuse(code: EtcdFault['code'], sentence: string): EtcdFault {
-  return new EtcdFault(code, `etcdserver: ${sentence}`);
+function serverError(code: EtcdFault['code'], message: string): EtcdFault {
+  return new EtcdFault(code, `etcdserver: ${message}`);
 }

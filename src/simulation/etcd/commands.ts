@@ -46,6 +46,6 @@ export interface LogEntry {
   readonly proposalId: number | null;
 }
 
-export function memberOf(change: ConfigChange): MemberId {
+export function changedMemberId(change: ConfigChange): MemberId {
   return 'member' in change ? change.member.id : change.memberId;
 }

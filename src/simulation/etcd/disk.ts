@@ -27,7 +27,7 @@ export interface StagedData {
 }
 
 /** A transient error. The data is intact, but cannot be used right now. */
-export type DiskTrouble = 'EACCES' | 'EIO' | 'EROFS';
+export type DiskErrorCode = 'EACCES' | 'EIO' | 'EROFS';
 
 /** The contents of one file system at the path of a data directory. */
 interface Volume {
@@ -58,58 +58,58 @@ export interface DiskCopy extends Pick<Volume, 'data' | 'isCorrupt' | 'hasLeftov
 export class EtcdDisk {
   /** Writes fail while this is set. */
   full = false;
-  trouble: DiskTrouble | null = null;
+  trouble: DiskErrorCode | null = null;
   /** How long each write takes to become durable. */
   fsyncDelayMs = 0;
   /** How often the whole disk was lost or rolled back. */
   wiped = 0;
-  #own = emptyVolume();
+  #volume = emptyVolume();
   #mountPoint = emptyVolume();
   /** The number of active faults that keep the disk unmounted. */
-  #unmounted = 0;
+  #unmountCount = 0;
   /** For each member, the length of the longest log that this disk has lost. */
   #lostLogs = new Map<MemberId, number>();
 
   get isMounted(): boolean {
-    return this.#unmounted === 0;
+    return this.#unmountCount === 0;
   }
 
   /** Unmounts the disk until the returned function is called. */
   unmount(): () => void {
-    this.#unmounted += 1;
+    this.#unmountCount += 1;
     return () => {
-      this.#unmounted -= 1;
+      this.#unmountCount -= 1;
     };
   }
 
-  get #shown(): Volume {
-    return this.isMounted ? this.#own : this.#mountPoint;
+  get #visibleVolume(): Volume {
+    return this.isMounted ? this.#volume : this.#mountPoint;
   }
 
   get data(): DataDir | null {
-    return this.#shown.data;
+    return this.#visibleVolume.data;
   }
 
   /** The state of the data that etcd would find once all transient errors are over. */
   get state(): 'none' | 'readable' | 'unreadable' {
-    if (this.#shown.isCorrupt) return 'unreadable';
+    if (this.#visibleVolume.isCorrupt) return 'unreadable';
     return this.data === null ? 'none' : 'readable';
   }
 
   /** The data on the disk, mounted or not. Null if it is missing, damaged or rolled back. */
   get kept(): DataDir | null {
-    const { data, isCorrupt, reached } = this.#own;
+    const { data, isCorrupt, reached } = this.#volume;
     return data === null || isCorrupt || lastIndex(data) < reached ? null : data;
   }
 
   /** True if the log on the disk is shorter than one that its member once had here. */
   get isOlderCopy(): boolean {
-    const { data } = this.#own;
+    const { data } = this.#volume;
     return data !== null && lastIndex(data) < (this.#lostLogs.get(data.memberId) ?? 0);
   }
 
-  #noteLostLogs(): void {
-    for (const { data } of [this.#own, ...this.#own.aside]) {
+  #recordLostLogs(): void {
+    for (const { data } of [this.#volume, ...this.#volume.aside]) {
       if (data === null) continue;
       const longest = Math.max(lastIndex(data), this.#lostLogs.get(data.memberId) ?? 0);
       this.#lostLogs.set(data.memberId, longest);
@@ -118,39 +118,39 @@ export class EtcdDisk {
 
   /** All undamaged data on the disk and on its mount point, whichever is visible now. */
   get everything(): readonly DataDir[] {
-    return [this.#own, this.#mountPoint].flatMap(({ data, isCorrupt }) =>
+    return [this.#volume, this.#mountPoint].flatMap(({ data, isCorrupt }) =>
       data === null || isCorrupt ? [] : [data],
     );
   }
 
   /** Checks whether this data is still here, in place or moved aside. */
   holds(data: DataDir): boolean {
-    return [this.#own, this.#mountPoint].some(
+    return [this.#volume, this.#mountPoint].some(
       (volume) => volume.data === data || volume.aside.some((moved) => moved.data === data),
     );
   }
 
   get hasLeftovers(): boolean {
-    return this.#shown.hasLeftovers;
+    return this.#visibleVolume.hasLeftovers;
   }
 
-  set hasLeftovers(isLeft: boolean) {
-    this.#shown.hasLeftovers = isLeft;
+  set hasLeftovers(value: boolean) {
+    this.#visibleVolume.hasLeftovers = value;
   }
 
   get fetched(): Map<string, Keyspace> {
-    return this.#shown.fetched;
+    return this.#visibleVolume.fetched;
   }
 
   /** The data moved aside, oldest first. Only a lost or rolled-back disk removes it. */
   get aside(): readonly MovedAside[] {
-    return this.#shown.aside;
+    return this.#visibleVolume.aside;
   }
 
   /** A token that changes whenever the data is replaced or damaged. Null if there is no data. */
   get stamp(): string | null {
-    const place = this.isMounted ? 'disk' : 'folder';
-    return this.isEmpty ? null : `${place} ${this.wiped} ${this.#shown.changes}`;
+    const location = this.isMounted ? 'disk' : 'folder';
+    return this.isEmpty ? null : `${location} ${this.wiped} ${this.#visibleVolume.changes}`;
   }
 
   get isEmpty(): boolean {
@@ -159,28 +159,28 @@ export class EtcdDisk {
 
   /** Simulates losing the disk and everything on it. */
   wipe(): void {
-    this.#noteLostLogs();
-    this.#own = emptyVolume();
+    this.#recordLostLogs();
+    this.#volume = emptyVolume();
     this.#mountPoint = emptyVolume();
     this.wiped += 1;
   }
 
   /** Damages the data, so that the next start of etcd cannot use it. */
   corrupt(): void {
-    this.#shown.isCorrupt = true;
-    this.#shown.changes += 1;
+    this.#visibleVolume.isCorrupt = true;
+    this.#visibleVolume.changes += 1;
   }
 
   copy(): DiskCopy {
-    const { data, isCorrupt, hasLeftovers } = this.#own;
+    const { data, isCorrupt, hasLeftovers } = this.#volume;
     const lostLogs = new Map(this.#lostLogs);
     return { data: data && { ...data, log: [...data.log] }, isCorrupt, hasLeftovers, lostLogs };
   }
 
   /** Replaces the disk with an older copy. Later writes are lost. */
   rollBack({ data, isCorrupt, hasLeftovers }: DiskCopy, reached = 0): void {
-    this.#noteLostLogs();
-    this.#own = { ...emptyVolume(), data, isCorrupt, hasLeftovers, reached };
+    this.#recordLostLogs();
+    this.#volume = { ...emptyVolume(), data, isCorrupt, hasLeftovers, reached };
     this.wiped += 1;
   }
 
@@ -191,26 +191,26 @@ export class EtcdDisk {
   }
 
   moveAside(reason: string): void {
-    const { data, isCorrupt, aside } = this.#shown;
+    const { data, isCorrupt, aside } = this.#visibleVolume;
     this.hasLeftovers = false;
     if (this.isEmpty) return;
     aside.push({ reason, data, corrupt: isCorrupt });
-    this.#shown.data = null;
-    this.#shown.isCorrupt = false;
-    this.#shown.reached = 0;
+    this.#visibleVolume.data = null;
+    this.#visibleVolume.isCorrupt = false;
+    this.#visibleVolume.reached = 0;
   }
 
   /** Moves aside restored data that has never had a leader. */
-  moveUnfollowedAside(): void {
-    const { data, aside } = this.#shown;
+  moveUnusedRestoreAside(): void {
+    const { data, aside } = this.#visibleVolume;
     if (!aside.some(({ reason }) => reason === 'restored')) throw new Error('ENOENT: no way back');
     if (data !== null && termAt(data, lastIndex(data)) > 1) throw new Error('it has had a leader');
     this.moveAside('unfollowed');
   }
 
   /** Puts back the data that the latest restore replaced. */
-  placeFormer(): DataDir {
-    const { aside } = this.#shown;
+  restorePreviousData(): DataDir {
+    const { aside } = this.#visibleVolume;
     const at = aside.findLastIndex(({ reason }) => reason === 'restored');
     const data = aside[at]?.data ?? null;
     if (data === null) throw new Error('ENOENT: no way back');
@@ -221,26 +221,26 @@ export class EtcdDisk {
 
   /** Restored data that is staged next to the data directory and not in use yet. */
   get staged(): StagedData | null {
-    return this.#shown.staged;
+    return this.#visibleVolume.staged;
   }
 
   stage(staged: StagedData): void {
-    this.#shown.staged = staged;
+    this.#visibleVolume.staged = staged;
   }
 
   /** Renames the staged data into the data directory. It never replaces existing data. */
-  placeStaged(planId: string): void {
+  installStaged(planId: string): void {
     const { staged } = this;
     if (staged?.planId !== planId) throw new Error(`nothing is staged for plan ${planId}`);
     if (!this.isEmpty) throw new Error('ENOTEMPTY: the data dir holds data');
-    this.#shown.data = staged.data;
-    this.#shown.changes += 1;
-    this.#shown.staged = null;
+    this.#visibleVolume.data = staged.data;
+    this.#visibleVolume.changes += 1;
+    this.#visibleVolume.staged = null;
   }
 
   /** Removes staged and downloaded restore data, except what this plan needs. */
   discardStaged(keep: { readonly planId: string; readonly sha256: string } | null): void {
-    if (this.staged?.planId !== keep?.planId) this.#shown.staged = null;
+    if (this.staged?.planId !== keep?.planId) this.#visibleVolume.staged = null;
     for (const sha256 of this.fetched.keys()) {
       if (sha256 !== keep?.sha256) this.fetched.delete(sha256);
     }
@@ -248,8 +248,8 @@ export class EtcdDisk {
 
   /** Writes etcd's initial data to an empty data directory. */
   format(data: DataDir): void {
-    this.#shown.data = data;
-    this.#shown.changes += 1;
+    this.#visibleVolume.data = data;
+    this.#visibleVolume.changes += 1;
   }
 }
 

@@ -6,7 +6,7 @@ import { StateMachine } from './state-machine.ts';
  * Returns the state after applying a log up to its commit index, or after applying all its entries,
  * which a leader would commit.
  */
-export function stateOf({ log, commit }: DataDir, part: 'committed' | 'whole'): StateMachine {
+export function replayLog({ log, commit }: DataDir, part: 'committed' | 'whole'): StateMachine {
   const machine = new StateMachine();
   for (const { command } of part === 'whole' ? log : log.slice(0, commit)) machine.apply(command);
   return machine;
@@ -14,28 +14,28 @@ export function stateOf({ log, commit }: DataDir, part: 'committed' | 'whole'): 
 
 /** Returns the logs of a cluster on all readable disks, the most complete log first. */
 export function logsOf(disks: Iterable<EtcdDisk>, clusterId: ClusterId): readonly DataDir[] {
-  const shown = [...disks].flatMap(({ data, state }) =>
+  const readable = [...disks].flatMap(({ data, state }) =>
     data === null || state !== 'readable' ? [] : [data],
   );
-  return ofCluster(shown, clusterId);
+  return clusterLogs(readable, clusterId);
 }
 
 /** Like `logsOf`, but includes unmounted disks. */
 export function allLogsOf(disks: Iterable<EtcdDisk>, clusterId: ClusterId): readonly DataDir[] {
-  return ofCluster(
+  return clusterLogs(
     [...disks].flatMap(({ everything }) => everything),
     clusterId,
   );
 }
 
-function ofCluster(logs: readonly DataDir[], clusterId: ClusterId): readonly DataDir[] {
+function clusterLogs(logs: readonly DataDir[], clusterId: ClusterId): readonly DataDir[] {
   return logs.filter((data) => data.clusterId === clusterId).sort((a, b) => compareLogs(b, a));
 }
 
 /** Returns the member list at the highest commit index in any of these logs. */
 export function latestMembers(logs: readonly DataDir[]): readonly Member[] {
   const [latest] = [...logs].sort((a, b) => b.commit - a.commit || compareLogs(b, a));
-  return latest === undefined ? [] : stateOf(latest, 'committed').config.members;
+  return latest === undefined ? [] : replayLog(latest, 'committed').config.members;
 }
 
 /** Returns the log that a quorum of the current voters would elect, or null if none is left. */

@@ -8,15 +8,15 @@ import { electionTimeoutMs, heartbeatMs } from './timing.ts';
 /** Starts an election if no leader was heard for an election timeout of one to two seconds. */
 export function checkElection(net: RaftNetwork, member: RaftMember): void {
   const nowMs = net.world.clock.nowMs();
-  const heard = member.lastHeardMs === nowMs && member.leaderId !== null;
-  if (heard || member.isLeader) {
+  const gotHeartbeat = member.lastHeardMs === nowMs && member.leaderId !== null;
+  if (gotHeartbeat || member.isLeader) {
     member.electionAtMs = Number.POSITIVE_INFINITY;
   } else if (member.electionAtMs === Number.POSITIVE_INFINITY) {
     // The previous heartbeat arrived, or the timer would already have started then.
     if (member.leaderId !== null) member.lastHeardMs = nowMs - heartbeatMs;
     member.electionAtMs = nowMs - heartbeatMs + patienceMs(net);
   } else if (nowMs >= member.electionAtMs && member.isVoter) {
-    standForElection(net, member);
+    startPreVote(net, member);
   }
 }
 
@@ -25,10 +25,11 @@ export function patienceMs(net: RaftNetwork): number {
   return Math.ceil(electionTimeoutMs * (1 + net.world.random.next()));
 }
 
-function standForElection(net: RaftNetwork, member: RaftMember): void {
+function startPreVote(net: RaftNetwork, member: RaftMember): void {
   member.electionAtMs = net.world.clock.nowMs() + patienceMs(net);
   member.become('candidate', null);
-  if (poll(net, member, (voter) => wouldVote(net, voter, member))) campaign(net, member);
+  if (collectVotes(net, member, (voter) => grantsPreVote(net, voter, member)))
+    campaign(net, member);
 }
 
 /**
@@ -39,14 +40,14 @@ export function campaign(net: RaftNetwork, member: RaftMember): void {
   member.data.votedFor = member.id;
   member.become('candidate', null);
   member.electionAtMs = net.world.clock.nowMs() + patienceMs(net);
-  if (poll(net, member, (voter) => vote(net, voter, member))) becomeLeader(net, member);
+  if (collectVotes(net, member, (voter) => vote(net, voter, member))) becomeLeader(net, member);
 }
 
 /** Checks whether a quorum of voters grants its vote and can reach the candidate. */
-function poll(
+function collectVotes(
   net: RaftNetwork,
   candidate: RaftMember,
-  ask: (voter: RaftMember) => boolean,
+  requestVote: (voter: RaftMember) => boolean,
 ): boolean {
   let granted = 0;
   const { term } = candidate.data;
@@ -55,10 +56,10 @@ function poll(
     if (voter === null) continue;
     if (voter === candidate) granted += 1;
     else if (net.linked(candidate, voter)) {
-      const yes = ask(voter);
+      const isGranted = requestVote(voter);
       // The reply had a newer term, or the candidate stopped meanwhile.
       if (candidate.data.term !== term || !candidate.process.isActive) return false;
-      if (yes && net.linked(voter, candidate)) granted += 1;
+      if (isGranted && net.linked(voter, candidate)) granted += 1;
     }
   }
   return granted >= candidate.config.quorum;
@@ -68,17 +69,17 @@ function poll(
  * Raft's pre-vote: checks whether a voter would vote for a candidate, without writing anything or
  * starting a term.
  */
-function wouldVote(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boolean {
-  if (outdated(net, voter, candidate)) return false;
+function grantsPreVote(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boolean {
+  if (rejectsStaleTerm(net, voter, candidate)) return false;
   return !hasLeader(net, voter) && compareLogs(candidate.data, voter.data) >= 0;
 }
 
 function vote(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boolean {
-  if (outdated(net, voter, candidate)) return false;
+  if (rejectsStaleTerm(net, voter, candidate)) return false;
   const { term } = candidate.data;
   if (voter.data.term < term && !voter.enterTerm(term)) return false;
-  const free = voter.data.votedFor === null || voter.data.votedFor === candidate.id;
-  if (!free || voter.isLeader || compareLogs(candidate.data, voter.data) < 0) return false;
+  const canVote = voter.data.votedFor === null || voter.data.votedFor === candidate.id;
+  if (!canVote || voter.isLeader || compareLogs(candidate.data, voter.data) < 0) return false;
   if (!voter.write()) return false;
   voter.data.votedFor = candidate.id;
   voter.electionAtMs = net.world.clock.nowMs() + patienceMs(net);
@@ -87,7 +88,7 @@ function vote(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boole
 }
 
 /** Checks whether the voter has a newer term than the candidate, and if so passes it on. */
-function outdated(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boolean {
+function rejectsStaleTerm(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boolean {
   if (voter.data.term <= candidate.data.term) return false;
   if (net.linked(voter, candidate)) candidate.enterTerm(voter.data.term);
   return true;
@@ -97,8 +98,8 @@ function outdated(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): b
 function hasLeader(net: RaftNetwork, voter: RaftMember): boolean {
   if (voter.isLeader) return true;
   if (voter.leaderId === null) return false;
-  const hears = voter.electionAtMs === Number.POSITIVE_INFINITY;
-  return hears || net.world.clock.nowMs() - voter.lastHeardMs < electionTimeoutMs;
+  const receivesHeartbeats = voter.electionAtMs === Number.POSITIVE_INFINITY;
+  return receivesHeartbeats || net.world.clock.nowMs() - voter.lastHeardMs < electionTimeoutMs;
 }
 
 /** Transfers leadership to an up-to-date voter. Returns false if that is not possible now. */

@@ -20,14 +20,14 @@ import {
   statusOf,
   timeToLive,
 } from './member-requests.ts';
-import { linearizable, local, type Service, write } from './requests.ts';
+import { linearizable, local, type RequestHandler, write } from './requests.ts';
 import { minLeaseSeconds } from './timing.ts';
 import { watch } from './watch.ts';
 
 /** The calls of one client to one member: see `Caller`. */
 export interface Calls {
   readonly url: string;
-  call<T>(service: Service<T>, options?: CallOptions): Promise<T>;
+  call<T>(service: RequestHandler<T>, options?: CallOptions): Promise<T>;
   nextLeaseId(): LeaseId;
   close(): void;
 }
@@ -37,13 +37,13 @@ const changeTimeoutMs = 4_000;
 const progressTimeoutMs = 1_000;
 
 /** Returns an endpoint with the interface of the real client, which calls simulated members. */
-export function endpointOver(calls: Calls): EtcdEndpoint {
+export function createSimulatedEndpoint(calls: Calls): EtcdEndpoint {
   return {
     url: calls.url,
-    ...members(calls),
-    ...health(calls),
-    ...keys(calls),
-    ...upkeep(calls),
+    ...memberMethods(calls),
+    ...healthMethods(calls),
+    ...keyMethods(calls),
+    ...maintenanceMethods(calls),
     ...roles(),
     versions: (options) =>
       calls.call(
@@ -54,20 +54,20 @@ export function endpointOver(calls: Calls): EtcdEndpoint {
   };
 }
 
-function members({ call }: Calls) {
-  const change = (options?: CallOptions) => ({ timeoutMs: changeTimeoutMs, ...options });
+function memberMethods({ call }: Calls) {
+  const withChangeTimeout = (options?: CallOptions) => ({ timeoutMs: changeTimeoutMs, ...options });
   return {
     memberList: (options) => call(memberList(options?.linearizable ?? true), options),
-    addLearner: (urls, options) => call(addMember('addLearner', urls), change(options)),
-    addMember: (urls, options) => call(addMember('add', urls), change(options)),
-    promote: (id, options) => call(promoteMember(id), change(options)),
-    remove: (id, options) => call(removeMember(id), change(options)),
-    setPeerUrls: (id, urls, options) => call(setPeerUrls(id, urls), change(options)),
+    addLearner: (urls, options) => call(addMember('addLearner', urls), withChangeTimeout(options)),
+    addMember: (urls, options) => call(addMember('add', urls), withChangeTimeout(options)),
+    promote: (id, options) => call(promoteMember(id), withChangeTimeout(options)),
+    remove: (id, options) => call(removeMember(id), withChangeTimeout(options)),
+    setPeerUrls: (id, urls, options) => call(setPeerUrls(id, urls), withChangeTimeout(options)),
     moveLeader: (toId, options) => call(moveLeader(toId), options),
   } satisfies Partial<EtcdEndpoint>;
 }
 
-function health({ call }: Calls) {
+function healthMethods({ call }: Calls) {
   return {
     status: (options) => call(local(statusOf), options),
     raftProgress: (options) =>
@@ -88,7 +88,7 @@ function health({ call }: Calls) {
   } satisfies Partial<EtcdEndpoint>;
 }
 
-function upkeep({ call }: Calls) {
+function maintenanceMethods({ call }: Calls) {
   const done = () => undefined;
   return {
     room: (options) =>
@@ -121,7 +121,7 @@ function unsupported(call: string): EtcdFault {
   return new EtcdFault('unknown', `The simulated etcd does not support ${call}.`);
 }
 
-function keys({ call, nextLeaseId }: Calls) {
+function keyMethods({ call, nextLeaseId }: Calls) {
   const transact = (transaction: Transaction, options?: CallOptions) =>
     call(
       write({ kind: 'transaction', transaction }, (_member, { succeeded, found, revision }) => ({

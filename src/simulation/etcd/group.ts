@@ -3,12 +3,12 @@ import { isSecure } from '../../../machines/schemes.ts';
 import type { LogEntry } from './commands.ts';
 import { checkElection } from './election.ts';
 import type { ConfigChangeEvent } from './events.ts';
-import { beat, expireLeases } from './leadership.ts';
+import { expireLeases, sendHeartbeats } from './leadership.ts';
 import type { Outcome, RaftMember } from './member.ts';
 import type { RaftNetwork } from './network.ts';
 import { propose } from './proposals.ts';
 import { broadcast, commit, progressOf } from './replication.ts';
-import { nextBeatMs, removedLingerMs, requestTimeoutMs } from './timing.ts';
+import { nextHeartbeatMs, removedLingerMs, requestTimeoutMs } from './timing.ts';
 import type { EtcdWorld } from './world.ts';
 
 export interface GroupOptions {
@@ -33,7 +33,7 @@ export class RaftGroup implements RaftNetwork {
   /** The time since which each pair has been connected both ways, by `from id,to id`. */
   readonly #connectedSinceMs = new Map<string, number>();
   #timer: { readonly handle: unknown; readonly atMs: number } | null = null;
-  #linksAreKnown = false;
+  #linksAreCurrent = false;
 
   constructor(options: GroupOptions) {
     this.world = options.world;
@@ -49,19 +49,19 @@ export class RaftGroup implements RaftNetwork {
 
   join(member: RaftMember): void {
     this.#members.add(member);
-    member.onApplied = (entry, outcome) => this.#applied(member, entry, outcome);
-    member.onDeposed = () => this.wake();
-    member.process.atEnd(() => {
+    member.onApplied = (entry, outcome) => this.#onApplied(member, entry, outcome);
+    member.onStepDown = () => this.wake();
+    member.process.addExitListener(() => {
       this.#members.delete(member);
       this.linksChanged();
     });
-    if (member.config.removed.has(member.id)) this.#retire(member);
+    if (member.config.removed.has(member.id)) this.#scheduleRemovedExit(member);
     this.linksChanged();
   }
 
   /** Must be called when a link changes, or a process at either end of it. */
   linksChanged(): void {
-    this.#linksAreKnown = false;
+    this.#linksAreCurrent = false;
     this.wake();
   }
 
@@ -94,7 +94,7 @@ export class RaftGroup implements RaftNetwork {
   }
 
   wake(): void {
-    this.wakeAt(nextBeatMs(this.world.clock.nowMs()));
+    this.wakeAt(nextHeartbeatMs(this.world.clock.nowMs()));
   }
 
   wakeAt(atMs: number): void {
@@ -110,29 +110,29 @@ export class RaftGroup implements RaftNetwork {
 
   #tick(): void {
     this.#timer = null;
-    if (!this.#linksAreKnown) this.#learnLinks();
+    if (!this.#linksAreCurrent) this.#refreshLinks();
     const members = [...this.#members].filter(({ process }) => process.isActive);
     // Process older terms first, so that the newest leader wins.
     const leaders = members.filter(({ isLeader }) => isLeader);
     leaders.sort((a, b) => a.data.term - b.data.term);
-    for (const leader of leaders) if (leader.process.isActive) beat(this, leader);
+    for (const leader of leaders) if (leader.process.isActive) sendHeartbeats(this, leader);
     for (const member of members) {
       if (!member.process.isActive) continue;
-      if (this.#isToldOfRemoval(member)) this.#end(member);
-      else this.#look(member);
+      if (this.#learnsOfRemoval(member)) this.#exitAsRemoved(member);
+      else this.#runTimers(member);
     }
     for (const member of members) {
-      if (member.process.isActive) this.wakeAt(this.#nextLookMs(member));
+      if (member.process.isActive) this.wakeAt(this.#nextTimerMs(member));
     }
   }
 
-  #look(member: RaftMember): void {
+  #runTimers(member: RaftMember): void {
     checkElection(this, member);
     expireLeases(this, member);
     this.#publish(member);
   }
 
-  #nextLookMs({ isVoter, electionAtMs, publishAtMs, leaderId, leading }: RaftMember): number {
+  #nextTimerMs({ isVoter, electionAtMs, publishAtMs, leaderId, leading }: RaftMember): number {
     const times = [isVoter ? electionAtMs : Number.POSITIVE_INFINITY];
     if (leaderId !== null) times.push(publishAtMs);
     if (leading !== null) times.push(leading.stepDownAtMs, ...leading.leaseEndsMs.values());
@@ -154,8 +154,8 @@ export class RaftGroup implements RaftNetwork {
     });
   }
 
-  #learnLinks(): void {
-    this.#linksAreKnown = true;
+  #refreshLinks(): void {
+    this.#linksAreCurrent = true;
     const nowMs = this.world.clock.nowMs();
     for (const from of this.#members) {
       for (const { id } of from.config.members) {
@@ -172,7 +172,7 @@ export class RaftGroup implements RaftNetwork {
    * Checks whether a member learns of its removal. A peer that has applied the removal reports it
    * in reply to any request.
    */
-  #isToldOfRemoval(member: RaftMember): boolean {
+  #learnsOfRemoval(member: RaftMember): boolean {
     const nowMs = this.world.clock.nowMs();
     if (member.isVoter && member.lastHeardMs === nowMs) return false;
     for (const peer of this.#members) {
@@ -182,7 +182,7 @@ export class RaftGroup implements RaftNetwork {
     return false;
   }
 
-  #applied(member: RaftMember, { command }: LogEntry, outcome: Outcome): void {
+  #onApplied(member: RaftMember, { command }: LogEntry, outcome: Outcome): void {
     if (outcome instanceof Error) return;
     const nowMs = this.world.clock.nowMs();
     const { leading } = member;
@@ -190,12 +190,12 @@ export class RaftGroup implements RaftNetwork {
       leading?.leaseEndsMs.set(command.leaseId, nowMs + command.ttlSeconds * 1_000);
       if (leading !== null) this.wakeAt(nowMs + command.ttlSeconds * 1_000);
     } else if (command.kind === 'revokeLease') leading?.leaseEndsMs.delete(command.leaseId);
-    else if (command.kind === 'config') this.#reconfigured(member);
+    else if (command.kind === 'config') this.#onReconfigured(member);
   }
 
-  #reconfigured(member: RaftMember): void {
+  #onReconfigured(member: RaftMember): void {
     const { config, leading } = member;
-    if (config.removed.has(member.id)) this.#retire(member);
+    if (config.removed.has(member.id)) this.#scheduleRemovedExit(member);
     if (leading !== null) {
       for (const id of leading.progress.keys()) {
         if (config.member(id) === undefined) leading.progress.delete(id);
@@ -207,12 +207,12 @@ export class RaftGroup implements RaftNetwork {
     this.linksChanged();
   }
 
-  #retire(member: RaftMember): void {
-    member.process.later(removedLingerMs, () => this.#end(member));
+  #scheduleRemovedExit(member: RaftMember): void {
+    member.process.later(removedLingerMs, () => this.#exitAsRemoved(member));
   }
 
-  #end({ process }: RaftMember): void {
-    const sentence = 'This member was removed from the cluster and cannot rejoin.';
-    process.end('removed-from-cluster', sentence);
+  #exitAsRemoved({ process }: RaftMember): void {
+    const message = 'This member was removed from the cluster and cannot rejoin.';
+    process.end('removed-from-cluster', message);
   }
 }

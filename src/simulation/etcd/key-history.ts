@@ -1,13 +1,13 @@
 import type { StoredEvent } from '../../../machines/backup/chain.ts';
 import { CompactedFault, type EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { WatchedEvent } from '../../etcd/client/watch-messages.ts';
-import type { Stored } from './keyspace.ts';
+import type { StoredValue } from './keyspace.ts';
 
 interface Change {
   readonly revision: number;
   readonly key: string;
   /** Null if the key was deleted. */
-  readonly stored: Stored | null;
+  readonly stored: StoredValue | null;
 }
 
 /** The changes of keys since the last compaction, for watches. */

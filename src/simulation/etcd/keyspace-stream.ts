@@ -1,6 +1,6 @@
 import type { SnapshotStream } from '../../etcd/client/endpoint.ts';
 import { type DataDir, lastIndex } from './disk.ts';
-import { type Keyspace, sealed, sizeOf } from './keyspace.ts';
+import { type Keyspace, sizeOf, withHash } from './keyspace.ts';
 import type { RaftMember } from './member.ts';
 import { StateMachine } from './state-machine.ts';
 import { writesIn } from './writes.ts';
@@ -17,7 +17,7 @@ export function keyspaceOf(
   const keys = [...machine.keys];
   const leases = [...machine.leases].map(([id, { ttlSeconds }]) => [id, ttlSeconds] as const);
   const { size, alarms } = machine;
-  return sealed({
+  return withHash({
     clusterId,
     ...(alarms.size === 0 ? {} : { alarms: [...alarms], freeBytes: size.bytes }),
     revision: machine.revision,
@@ -28,7 +28,7 @@ export function keyspaceOf(
 }
 
 /** Returns the keyspace of data on a disk, up to the last entry of its log, committed or not. */
-export function keyspaceOn(data: DataDir): Keyspace {
+export function keyspaceOnDisk(data: DataDir): Keyspace {
   const machine = new StateMachine();
   for (const { command } of data.log) machine.apply(command);
   return keyspaceOf({ clusterId: data.clusterId, machine, data, applied: lastIndex(data) });

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import type { LeaseId } from '../../etcd/client/endpoint.ts';
 
-export interface Stored {
+export interface StoredValue {
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -14,7 +14,7 @@ export interface Keyspace {
   /** The cluster that the snapshot was taken from. */
   readonly clusterId: ClusterId;
   readonly revision: number;
-  readonly keys: readonly (readonly [key: string, stored: Stored])[];
+  readonly keys: readonly (readonly [key: string, stored: StoredValue])[];
   readonly leases: readonly (readonly [id: LeaseId, ttlSeconds: number])[];
   /** The members with an active alarm. Absent if there are none. */
   readonly alarms?: readonly MemberId[];
@@ -30,7 +30,7 @@ const bytesPerKey = 256;
 const emptyBytes = 20_480;
 
 /** Returns the keyspace with the hash of its content. */
-export function sealed(keyspace: Omit<Keyspace, 'sha256'>): Keyspace {
+export function withHash(keyspace: Omit<Keyspace, 'sha256'>): Keyspace {
   const { clusterId, revision, keys } = keyspace;
   const sha256 = createHash('sha256')
     .update(JSON.stringify([clusterId, revision, keys]))

@@ -31,11 +31,11 @@ export function becomeLeader(net: RaftNetwork, member: RaftMember): void {
  * Sends the leader's heartbeat to every member. The leader steps down if it has lacked a quorum for
  * too long.
  */
-export function beat(net: RaftNetwork, leader: RaftMember): void {
+export function sendHeartbeats(net: RaftNetwork, leader: RaftMember): void {
   for (const { id } of leader.config.members) {
     const peer = id === leader.id ? null : net.peer(leader, id);
     if (peer === null || !net.linked(leader, peer)) continue;
-    hear(net, peer, leader);
+    receiveHeartbeat(net, peer, leader);
     const { leading } = leader;
     if (leading === null) return;
     if (peer.process.isActive) send(net, leader, id);
@@ -43,13 +43,13 @@ export function beat(net: RaftNetwork, leader: RaftMember): void {
   checkQuorum(net, leader);
 }
 
-function hear(net: RaftNetwork, peer: RaftMember, leader: RaftMember): void {
+function receiveHeartbeat(net: RaftNetwork, peer: RaftMember, leader: RaftMember): void {
   const { leading, data } = leader;
   if (leading === null || !follow(net, peer, { leader, term: leading.term })) return;
   const commit = Math.min(progressOf(leading, peer.id).match, data.commit);
   if (commit > lastIndex(peer.data)) {
-    const sentence = `This member's disk is missing the acknowledged entry ${commit}.`;
-    peer.process.end('corrupt-data', sentence);
+    const message = `This member's disk is missing the acknowledged entry ${commit}.`;
+    peer.process.end('corrupt-data', message);
   } else peer.commitTo(commit);
 }
 
@@ -63,8 +63,8 @@ function checkQuorum(net: RaftNetwork, leader: RaftMember): void {
   const nowMs = net.world.clock.nowMs();
   if (leading.stepDownAtMs === Number.POSITIVE_INFINITY) {
     // The leader checks once per election timeout whether a quorum has answered since last time.
-    const looks = Math.ceil((nowMs - leading.sinceMs) / electionTimeoutMs) + 1;
-    leading.stepDownAtMs = leading.sinceMs + looks * electionTimeoutMs;
+    const quorumChecks = Math.ceil((nowMs - leading.sinceMs) / electionTimeoutMs) + 1;
+    leading.stepDownAtMs = leading.sinceMs + quorumChecks * electionTimeoutMs;
   } else if (nowMs >= leading.stepDownAtMs) leader.become('follower', null);
 }
 
@@ -76,24 +76,24 @@ function checkQuorum(net: RaftNetwork, leader: RaftMember): void {
 export function confirmLeadership(net: RaftNetwork, leader: RaftMember): number | null {
   const { config, data, leading } = leader;
   if (leading === null || data.commit < leading.firstIndex) return null;
-  const trips: number[] = [];
+  const roundTripsMs: number[] = [];
   for (const { id } of config.voters) {
     if (id === leader.id) {
-      trips.push(0);
+      roundTripsMs.push(0);
       continue;
     }
     const peer = net.peer(leader, id);
     if (peer === null || !linkedBothWays(net, leader, peer)) continue;
-    if (follows(net, peer, leader)) trips.push(roundTripMs(net, leader, peer));
+    if (follows(net, peer, leader)) roundTripsMs.push(roundTripMs(net, leader, peer));
     if (leader.leading !== leading) return null;
   }
-  trips.sort((a, b) => a - b);
-  return trips[config.quorum - 1] ?? null;
+  roundTripsMs.sort((a, b) => a - b);
+  return roundTripsMs[config.quorum - 1] ?? null;
 }
 
 function follows(net: RaftNetwork, peer: RaftMember, leader: RaftMember): boolean {
-  const settled = peer.leaderId === leader.id && peer.data.term === leader.data.term;
-  return settled || follow(net, peer, { leader, term: leader.data.term });
+  const alreadyFollows = peer.leaderId === leader.id && peer.data.term === leader.data.term;
+  return alreadyFollows || follow(net, peer, { leader, term: leader.data.term });
 }
 
 /** Proposes to revoke every lease that has expired. */

@@ -1,5 +1,5 @@
 import type { MemberId, MemberList, RaftProgress } from '../../../machines/facts.ts';
-import type { AddedMember, LeaseId, StatusAnswer } from '../../etcd/client/endpoint.ts';
+import type { AddedMember, LeaseId, StatusResponse } from '../../etcd/client/endpoint.ts';
 import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { ConfigChange } from './commands.ts';
 import { lastIndex } from './disk.ts';
@@ -7,27 +7,27 @@ import { transferTo } from './election.ts';
 import { memberIdOf } from './identifiers.ts';
 import type { RaftMember } from './member.ts';
 import { linkedBothWays, type RaftNetwork, roundTripMs } from './network.ts';
-import { refuseAddition, refusePromotion, refuseRemoval } from './reconfiguration.ts';
+import { checkAddition, checkPromotion, checkRemoval } from './reconfiguration.ts';
 import {
+  checkQuorumCall,
   linearizable,
-  localOfVoter,
+  localVoterOnly,
   type Reply,
-  refuseQuorumCall,
-  type Service,
+  type RequestHandler,
   write,
 } from './requests.ts';
 import { leaseNotFound } from './state-machine.ts';
 import { electionTimeoutMs, heartbeatMs } from './timing.ts';
 
-export function memberList(quorum: boolean): Service<MemberList> {
-  return quorum ? linearizable(listOf) : localOfVoter(listOf);
+export function memberList(quorum: boolean): RequestHandler<MemberList> {
+  return quorum ? linearizable(toMemberList) : localVoterOnly(toMemberList);
 }
 
-function listOf({ clusterId, config }: RaftMember): MemberList {
+function toMemberList({ clusterId, config }: RaftMember): MemberList {
   return { clusterId, members: config.members };
 }
 
-export function statusOf(member: RaftMember): StatusAnswer {
+export function statusOf(member: RaftMember): StatusResponse {
   const { id, clusterId, leaderId, data, applied, machine, version } = member;
   return {
     memberId: id,
@@ -55,31 +55,35 @@ export function progressOfAll({ id, data, leading }: RaftMember): RaftProgress |
 export function addMember(
   kind: 'add' | 'addLearner',
   peerUrls: readonly string[],
-): Service<AddedMember> {
+): RequestHandler<AddedMember> {
   return (net, member, reply) => {
-    const refusal = refuseQuorumCall(member) ?? refuseAddition(net, member, kind);
+    const refusal = checkQuorumCall(member) ?? checkAddition(net, member, kind);
     if (refusal !== null) return void reply(refusal);
     const memberId = memberIdOf(peerUrls, '', net.world.clock.nowMs());
     const learner = kind === 'addLearner';
     const added = { id: memberId, name: '', peerUrls, clientUrls: [], learner };
     const change: ConfigChange = { kind, member: added };
-    const answer = (asked: RaftMember) => ({ ...listOf(asked), memberId });
+    const answer = (responder: RaftMember) => ({ ...toMemberList(responder), memberId });
     write({ kind: 'config', change }, answer)(net, member, reply);
   };
 }
 
-export function removeMember(memberId: MemberId): Service<MemberList> {
+export function removeMember(memberId: MemberId): RequestHandler<MemberList> {
   return (net, member, reply) => {
-    const refusal = refuseQuorumCall(member) ?? refuseRemoval(net, member, memberId);
+    const refusal = checkQuorumCall(member) ?? checkRemoval(net, member, memberId);
     if (refusal !== null) return void reply(refusal);
-    write({ kind: 'config', change: { kind: 'remove', memberId } }, listOf)(net, member, reply);
+    write({ kind: 'config', change: { kind: 'remove', memberId } }, toMemberList)(
+      net,
+      member,
+      reply,
+    );
   };
 }
 
 /** Changes a member's peer URLs. */
-export function setPeerUrls(memberId: MemberId, peerUrls: readonly string[]): Service<void> {
+export function setPeerUrls(memberId: MemberId, peerUrls: readonly string[]): RequestHandler<void> {
   return (net, member, reply) => {
-    const refusal = refuseQuorumCall(member);
+    const refusal = checkQuorumCall(member);
     if (refusal !== null) return void reply(refusal);
     const change = { kind: 'update', memberId, peerUrls } as const;
     write({ kind: 'config', change }, () => undefined)(net, member, reply);
@@ -87,17 +91,17 @@ export function setPeerUrls(memberId: MemberId, peerUrls: readonly string[]): Se
 }
 
 /** Promotes a learner. The call is forwarded to the leader, which alone knows its progress. */
-export function promoteMember(memberId: MemberId): Service<MemberList> {
+export function promoteMember(memberId: MemberId): RequestHandler<MemberList> {
   return (net, member, reply) => {
-    const refusal = refuseQuorumCall(member);
+    const refusal = checkQuorumCall(member);
     if (refusal !== null) return void reply(refusal);
     const leader = leaderOf(net, member);
     if (leader === null) return;
     const laterMs = leader === member ? 0 : roundTripMs(net, member, leader);
-    const notReady = refusePromotion(leader, memberId);
+    const notReady = checkPromotion(leader, memberId);
     if (notReady !== null) return void reply(notReady);
     const change = { kind: 'promote', memberId } as const;
-    write({ kind: 'config', change }, listOf)(net, leader, (answer) => {
+    write({ kind: 'config', change }, toMemberList)(net, leader, (answer) => {
       if (leader !== member && !net.linked(leader, member)) return;
       reply(answer instanceof EtcdFault ? answer : { ...answer, laterMs });
     });
@@ -111,9 +115,9 @@ function leaderOf(net: RaftNetwork, member: RaftMember): RaftMember | null {
 }
 
 /** Resets the TTL of a lease. The leader does this without a write. */
-export function renewLease(leaseId: LeaseId): Service<void> {
+export function renewLease(leaseId: LeaseId): RequestHandler<void> {
   return (net, member, reply) => {
-    const refusal = refuseQuorumCall(member);
+    const refusal = checkQuorumCall(member);
     if (refusal !== null) return void reply(refusal);
     const leader = leaderOf(net, member);
     if (leader === null) return;
@@ -127,35 +131,35 @@ export function renewLease(leaseId: LeaseId): Service<void> {
 }
 
 /** Returns the remaining seconds of a lease according to the leader, or null if it has ended. */
-export function timeToLive(leaseId: LeaseId): Service<number | null> {
+export function timeToLive(leaseId: LeaseId): RequestHandler<number | null> {
   return (net, member, reply) => {
-    const refusal = refuseQuorumCall(member);
+    const refusal = checkQuorumCall(member);
     if (refusal !== null) return void reply(refusal);
     const leader = leaderOf(net, member);
     if (leader === null) return;
     const endsMs = leader.leading?.leaseEndsMs.get(leaseId);
-    const leftMs = endsMs === undefined ? null : endsMs - net.world.clock.nowMs();
+    const remainingMs = endsMs === undefined ? null : endsMs - net.world.clock.nowMs();
     const laterMs = leader === member ? 0 : roundTripMs(net, member, leader);
-    reply({ value: leftMs && Math.floor(leftMs / 1_000), laterMs });
+    reply({ value: remainingMs && Math.floor(remainingMs / 1_000), laterMs });
   };
 }
 
-export function moveLeader(toId: MemberId): Service<void> {
+export function moveLeader(toId: MemberId): RequestHandler<void> {
   return (net, member, reply) => {
     const { leading, config } = member;
-    const refusal = refuseQuorumCall(member);
+    const refusal = checkQuorumCall(member);
     if (refusal !== null) return void reply(refusal);
     if (leading === null) return void reply(notLeader());
     if (toId === member.id) return void reply({ value: undefined });
     if (!config.isVoter(toId)) {
       return void reply(new EtcdFault('unknown', 'etcdserver: bad leader transferee'));
     }
-    const giveUpAtMs = net.world.clock.nowMs() + electionTimeoutMs;
+    const deadlineMs = net.world.clock.nowMs() + electionTimeoutMs;
     leading.transferTo = toId;
     const attempt = () => {
       if (member.leading !== leading) return void reply({ value: undefined });
       if (transferTo(net, member, toId)) return void reply({ value: undefined });
-      if (net.world.clock.nowMs() < giveUpAtMs) return member.process.later(heartbeatMs, attempt);
+      if (net.world.clock.nowMs() < deadlineMs) return member.process.later(heartbeatMs, attempt);
       leading.transferTo = null;
       reply(
         new EtcdFault('deadline', 'etcdserver: request timed out, leader transfer took too long'),
@@ -166,12 +170,12 @@ export function moveLeader(toId: MemberId): Service<void> {
 }
 
 /** The simulated duration of a defragmentation, regardless of database size. */
-const defragmentingMs = 500;
+const defragmentDurationMs = 500;
 
 /** Releases free space. Unlike a real member, this one keeps serving meanwhile. */
 export function defragment(_: RaftNetwork, member: RaftMember, reply: Reply<void>): void {
   member.isDefragmenting = true;
-  member.process.later(defragmentingMs, () => {
+  member.process.later(defragmentDurationMs, () => {
     member.isDefragmenting = false;
     member.defragment();
     reply({ value: undefined });

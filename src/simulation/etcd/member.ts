@@ -5,7 +5,7 @@ import type { ClusterConfig } from './cluster-config.ts';
 import type { LogEntry } from './commands.ts';
 import { type DataDir, type EtcdDisk, lastIndex } from './disk.ts';
 import type { SimulatedProcess } from './process.ts';
-import { type Applied, StateMachine } from './state-machine.ts';
+import { type ApplyResult, StateMachine } from './state-machine.ts';
 
 /** The progress of one member's log, as far as the leader knows it. */
 export interface Progress {
@@ -33,7 +33,7 @@ export interface Leadership {
   transferTo: MemberId | null;
 }
 
-export type Outcome = Applied | EtcdFault;
+export type Outcome = ApplyResult | EtcdFault;
 
 interface MemberOptions {
   readonly process: SimulatedProcess;
@@ -70,12 +70,12 @@ export class RaftMember {
   applied = 0;
   isDefragmenting = false;
   /** Called when it stops being the leader. */
-  onDeposed: () => void = () => undefined;
+  onStepDown: () => void = () => undefined;
   /** Called after each entry that is applied. */
   onApplied: (entry: LogEntry, outcome: Outcome) => void = () => undefined;
-  readonly #lost = new Set<() => void>();
+  readonly #leaderLostListeners = new Set<() => void>();
   readonly #proposals = new Map<number, (outcome: Outcome) => void>();
-  #waiting: { readonly index: number; readonly run: () => void }[] = [];
+  #applyWaiters: { readonly index: number; readonly run: () => void }[] = [];
 
   constructor(options: MemberOptions) {
     const { process, disk, data, name, peerUrl, clientUrl, hasTls, version } = options;
@@ -126,9 +126,9 @@ export class RaftMember {
     this.role = role;
     this.leading = null;
     this.leaderId = leaderId;
-    if (leading !== null) this.onDeposed();
+    if (leading !== null) this.onStepDown();
     if (before === null || before === leaderId) return;
-    for (const lost of [...this.#lost]) lost();
+    for (const notifyLost of [...this.#leaderLostListeners]) notifyLost();
   }
 
   defragment(): void {
@@ -173,7 +173,7 @@ export class RaftMember {
 
   whenApplied(index: number, run: () => void): void {
     if (this.applied >= index) run();
-    else this.#waiting.push({ index, run });
+    else this.#applyWaiters.push({ index, run });
   }
 
   /**
@@ -181,8 +181,8 @@ export class RaftMember {
    * removes the listener.
    */
   onLeaderLost(listener: () => void): () => void {
-    this.#lost.add(listener);
-    return () => this.#lost.delete(listener);
+    this.#leaderLostListeners.add(listener);
+    return () => this.#leaderLostListeners.delete(listener);
   }
 
   #apply(): void {
@@ -195,9 +195,9 @@ export class RaftMember {
       if (entry.proposalId !== null) this.settleProposal(entry.proposalId, outcome);
       this.onApplied(entry, outcome);
     }
-    if (this.#waiting.length === 0) return;
-    const due = this.#waiting.filter(({ index }) => index <= this.applied);
-    this.#waiting = this.#waiting.filter(({ index }) => index > this.applied);
+    if (this.#applyWaiters.length === 0) return;
+    const due = this.#applyWaiters.filter(({ index }) => index <= this.applied);
+    this.#applyWaiters = this.#applyWaiters.filter(({ index }) => index > this.applied);
     for (const { run } of due) run();
   }
 }

@@ -3,9 +3,9 @@ import { isSameAddress } from '../../../machines/quorum.ts';
 import type { EtcdEndpoint, LeaseId } from '../../etcd/client/endpoint.ts';
 import { Caller, type Listener } from './caller.ts';
 import type { DataDir, EtcdDisk } from './disk.ts';
-import { allLogsOf, electableLog, latestMembers, logsOf, stateOf } from './durability.ts';
+import { allLogsOf, electableLog, latestMembers, logsOf, replayLog } from './durability.ts';
 import { patienceMs, transferTo } from './election.ts';
-import { endpointOver } from './endpoint.ts';
+import { createSimulatedEndpoint } from './endpoint.ts';
 import type { AcknowledgedWrite, ConfigChangeEvent } from './events.ts';
 import { RaftGroup } from './group.ts';
 import { RaftMember } from './member.ts';
@@ -81,19 +81,19 @@ export class EtcdModel {
     this.#lastPid += 1;
     const process = new SimulatedProcess(this.#lastPid, options.host, clock);
     const instance: Instance = { process, options, member: null, group: null };
-    const taken = [...this.#instances].some(
+    const isAddressInUse = [...this.#instances].some(
       ({ options: { peerUrl, clientUrl } }) =>
         isSameAddress(peerUrl, options.peerUrl) || isSameAddress(clientUrl, options.clientUrl),
     );
     this.#disks.add(options.disk);
     const startUpMs = this.#options.startUpMs ?? 100;
-    if (taken) {
-      const sentence = 'The address is already in use.';
-      process.later(startUpMs, () => process.end('port-taken', sentence));
+    if (isAddressInUse) {
+      const message = 'The address is already in use.';
+      process.later(startUpMs, () => process.end('port-taken', message));
       return process;
     }
     this.#instances.add(instance);
-    process.atEnd(() => this.#instances.delete(instance));
+    process.addExitListener(() => this.#instances.delete(instance));
     process.later(startUpMs, () => this.#startUp(instance));
     return process;
   }
@@ -105,7 +105,7 @@ export class EtcdModel {
 
   /** Connects a client on a host to a member's client URL. The caller must close the endpoint. */
   endpoint(fromHost: string, clientUrl: string): EtcdEndpoint {
-    return endpointOver(this.#caller(fromHost, clientUrl));
+    return createSimulatedEndpoint(this.#caller(fromHost, clientUrl));
   }
 
   /** Makes a client overwrite keys until their old revisions use this many bytes. */
@@ -152,7 +152,7 @@ export class EtcdModel {
   durable(clusterId: ClusterId): ReadonlyMap<string, string> {
     const log = this.electable(clusterId);
     if (log === null) return new Map();
-    const { keys } = stateOf(log, 'whole');
+    const { keys } = replayLog(log, 'whole');
     return new Map([...keys].map(([key, { value }]) => [key, value]));
   }
 
@@ -192,18 +192,18 @@ export class EtcdModel {
     instance.member = member;
     instance.group = group;
     process.onChange = () => group.linksChanged();
-    process.onStop = () => handOver(group, member);
+    process.onStop = () => transferLeadershipOnStop(group, member);
     process.later(readyTimeoutMs, () => process.serve());
     // A single voter does not wait for an election timeout.
-    const alone = member.isVoter && member.config.voters.length === 1;
-    const patience = alone ? heartbeatMs : patienceMs(group);
-    member.electionAtMs = this.#world.clock.nowMs() + patience;
+    const isSoleVoter = member.isVoter && member.config.voters.length === 1;
+    const electionDelayMs = isSoleVoter ? heartbeatMs : patienceMs(group);
+    member.electionAtMs = this.#world.clock.nowMs() + electionDelayMs;
     group.join(member);
   }
 
   #group(clusterId: ClusterId): RaftGroup {
-    const known = this.#groups.get(clusterId);
-    if (known !== undefined) return known;
+    const existing = this.#groups.get(clusterId);
+    if (existing !== undefined) return existing;
     const group = new RaftGroup({
       world: this.#world,
       clusterId,
@@ -234,7 +234,7 @@ function serves({ clientUrl, tls }: StartOptions, url: string): boolean {
 }
 
 /** Transfers leadership to another voter, if possible, before the leader stops gracefully. */
-function handOver(group: RaftGroup, member: RaftMember): void {
+function transferLeadershipOnStop(group: RaftGroup, member: RaftMember): void {
   if (!member.isLeader) return;
   member.config.voters.some(({ id }) => id !== member.id && transferTo(group, member, id));
 }

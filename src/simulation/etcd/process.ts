@@ -23,7 +23,7 @@ export interface EtcdExit {
 }
 
 /** How long a graceful shutdown takes. */
-const orderlyEndMs = 10;
+const gracefulShutdownMs = 10;
 
 export class SimulatedProcess implements EtcdProcess {
   readonly pid: number;
@@ -34,10 +34,10 @@ export class SimulatedProcess implements EtcdProcess {
   /** Called before a graceful shutdown. */
   onStop: () => void = () => undefined;
   readonly #clock: Timers;
-  readonly #atEnd = new Set<() => void>();
+  readonly #exitListeners = new Set<() => void>();
   #resolveExit: (exit: EtcdExit) => void = () => undefined;
-  #late: (() => void)[] = [];
-  #unserved: (() => void)[] = [];
+  #deferred: (() => void)[] = [];
+  #queuedCalls: (() => void)[] = [];
   #serving = false;
   #running = true;
   #paused = false;
@@ -73,7 +73,7 @@ export class SimulatedProcess implements EtcdProcess {
     this.#requested ||= !asCrash;
     this.whenActive(() => {
       this.onStop();
-      this.later(orderlyEndMs, () => this.end('stopped', 'etcd stopped on request.'));
+      this.later(gracefulShutdownMs, () => this.end('stopped', 'etcd stopped on request.'));
     });
     const timer = this.#clock.setTimeout(() => this.kill(), graceMs);
     await this.exited;
@@ -89,19 +89,19 @@ export class SimulatedProcess implements EtcdProcess {
   resume(): void {
     if (!this.#running || !this.#paused) return;
     this.#paused = false;
-    const late = this.#late;
-    this.#late = [];
-    for (const run of late) this.whenActive(run);
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (const run of deferred) this.whenActive(run);
     this.onChange();
   }
 
   end(kind: EtcdExitKind, sentence: string): void {
     if (!this.#running) return;
     this.#running = false;
-    this.#late = [];
-    this.#unserved = [];
-    for (const ended of [...this.#atEnd]) ended();
-    this.#atEnd.clear();
+    this.#deferred = [];
+    this.#queuedCalls = [];
+    for (const ended of [...this.#exitListeners]) ended();
+    this.#exitListeners.clear();
     this.onChange();
     this.#resolveExit({ requested: this.#requested, reason: { kind, sentence } });
   }
@@ -109,7 +109,7 @@ export class SimulatedProcess implements EtcdProcess {
   /** Calls `run` now, or when the process resumes. Never calls it after the process has exited. */
   whenActive(run: () => void): void {
     if (this.isActive) run();
-    else if (this.#running) this.#late.push(run);
+    else if (this.#running) this.#deferred.push(run);
   }
 
   /** Sets a timer of the process, which fires late if the process is paused. */
@@ -120,20 +120,20 @@ export class SimulatedProcess implements EtcdProcess {
   /** Accepts a client's call, which waits in the socket until the process serves clients. */
   accept(call: () => void): void {
     if (this.#serving) this.whenActive(call);
-    else this.#unserved.push(call);
+    else this.#queuedCalls.push(call);
   }
 
   serve(): void {
     if (this.#serving || !this.#running) return;
     this.#serving = true;
-    const unserved = this.#unserved;
-    this.#unserved = [];
-    for (const call of unserved) this.whenActive(call);
+    const queuedCalls = this.#queuedCalls;
+    this.#queuedCalls = [];
+    for (const call of queuedCalls) this.whenActive(call);
   }
 
   /** Calls the listener when the process ends. Returns the function that removes the listener. */
-  atEnd(listener: () => void): () => void {
-    this.#atEnd.add(listener);
-    return () => this.#atEnd.delete(listener);
+  addExitListener(listener: () => void): () => void {
+    this.#exitListeners.add(listener);
+    return () => this.#exitListeners.delete(listener);
   }
 }

@@ -2,7 +2,7 @@ import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { Command } from './commands.ts';
 import type { Outcome, RaftMember } from './member.ts';
 import type { RaftNetwork } from './network.ts';
-import { accepts, append } from './replication.ts';
+import { acceptsProposal, append } from './replication.ts';
 
 interface Proposal {
   readonly command: Command;
@@ -17,27 +17,31 @@ interface Proposal {
 export function propose(net: RaftNetwork, member: RaftMember, { command, done }: Proposal): void {
   const proposalId = net.nextProposalId();
   member.awaitProposal(proposalId, done);
-  const arrive = (leader: RaftMember) => take(net, { leader, member, command, proposalId });
-  if (member.isLeader) return void arrive(member);
+  const deliver = (leader: RaftMember) =>
+    handleProposal(net, { leader, member, command, proposalId });
+  if (member.isLeader) return void deliver(member);
   const leader = member.leaderId === null ? null : net.find(member.leaderId);
   if (leader === null || !net.linked(member, leader)) return;
   net.world.clock.setTimeout(
     () => {
-      if (leader.process.isActive && net.world.reaches(member.host, leader.host)) arrive(leader);
+      if (leader.process.isActive && net.world.reaches(member.host, leader.host)) deliver(leader);
     },
     net.world.latencyMs(member.host, leader.host),
   );
 }
 
-interface Arrived {
+interface ReceivedProposal {
   readonly leader: RaftMember;
   readonly member: RaftMember;
   readonly command: Command;
   readonly proposalId: number;
 }
 
-function take(net: RaftNetwork, { leader, member, command, proposalId }: Arrived): void {
-  if (!accepts(leader, command)) return;
+function handleProposal(
+  net: RaftNetwork,
+  { leader, member, command, proposalId }: ReceivedProposal,
+): void {
+  if (!acceptsProposal(leader, command)) return;
   const refusal = command.kind === 'config' ? leader.config.refusalOf(command.change) : null;
   if (refusal !== null) {
     const answer = () => member.settleProposal(proposalId, refusal);
@@ -46,7 +50,7 @@ function take(net: RaftNetwork, { leader, member, command, proposalId }: Arrived
   }
   const { leading } = leader;
   const write = () => {
-    if (leader.leading === leading && accepts(leader, command)) {
+    if (leader.leading === leading && acceptsProposal(leader, command)) {
       append(net, leader, { command, proposalId });
     }
   };

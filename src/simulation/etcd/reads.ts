@@ -9,28 +9,28 @@ import { readRetryMs, requestTimeoutMs } from './timing.ts';
  * the read. Retries while no quorum answers. `done` receives the remaining latency of the reply in
  * milliseconds, or the error.
  */
-export function readThroughQuorum(
+export function linearizableRead(
   net: RaftNetwork,
   member: RaftMember,
   done: (answer: number | EtcdFault) => void,
 ): void {
-  const giveUpAtMs = net.world.clock.nowMs() + requestTimeoutMs;
-  let over = false;
+  const deadlineMs = net.world.clock.nowMs() + requestTimeoutMs;
+  let isFinished = false;
   const finish = (answer: number | EtcdFault) => {
-    if (over) return;
-    over = true;
-    ignoreLoss();
+    if (isFinished) return;
+    isFinished = true;
+    removeLossListener();
     done(answer);
   };
-  const ignoreLoss = member.onLeaderLost(() =>
+  const removeLossListener = member.onLeaderLost(() =>
     finish(new EtcdFault('no-leader', 'etcdserver: leader changed')),
   );
   const attempt = () => {
-    if (over) return;
+    if (isFinished) return;
     const confirmed = confirm(net, member);
     if (confirmed !== null) {
       member.whenApplied(confirmed.index, () => finish(confirmed.tookMs));
-    } else if (net.world.clock.nowMs() >= giveUpAtMs) {
+    } else if (net.world.clock.nowMs() >= deadlineMs) {
       finish(new EtcdFault('deadline', 'etcdserver: request timed out'));
     } else member.process.later(readRetryMs, attempt);
   };
@@ -46,6 +46,6 @@ function confirm(
   if (leader !== member && !linkedBothWays(net, member, leader)) return null;
   const confirmedMs = confirmLeadership(net, leader);
   if (confirmedMs === null) return null;
-  const askedMs = leader === member ? 0 : roundTripMs(net, member, leader);
-  return { index: leader.data.commit, tookMs: confirmedMs + askedMs };
+  const forwardingMs = leader === member ? 0 : roundTripMs(net, member, leader);
+  return { index: leader.data.commit, tookMs: confirmedMs + forwardingMs };
 }

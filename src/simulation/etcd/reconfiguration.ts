@@ -7,30 +7,26 @@ import type { RaftNetwork } from './network.ts';
 import { connectedForMs } from './timing.ts';
 
 /** The fraction of the leader's log that a learner needs before it can be promoted. */
-const readyShare = 0.9;
+const promotionThreshold = 0.9;
 
 /**
  * Returns the error with which a member rejects an addition, as etcd does with
  * `--strict-reconfig-check`. Returns null if the addition is allowed.
  */
-export function refuseAddition(
+export function checkAddition(
   net: RaftNetwork,
   member: RaftMember,
   kind: 'add' | 'addLearner',
 ): EtcdFault | null {
   const { voters } = member.config;
-  if (kind === 'add' && !isStartedQuorum(started(member), voters.length + 1, true)) {
+  if (kind === 'add' && !isStartedQuorum(startedVoterCount(member), voters.length + 1, true)) {
     return notEnoughStarted();
   }
   const connected = connectedVoters(net, member);
   return connected < voters.length ? unhealthy() : null;
 }
 
-export function refuseRemoval(
-  net: RaftNetwork,
-  member: RaftMember,
-  id: MemberId,
-): EtcdFault | null {
+export function checkRemoval(net: RaftNetwork, member: RaftMember, id: MemberId): EtcdFault | null {
   const { config } = member;
   if (config.member(id)?.learner) return null;
   const remaining = config.voters.filter((voter) => voter.id !== id);
@@ -47,19 +43,19 @@ export function refuseRemoval(
  * Returns the error with which the leader rejects a promotion, or null. Only the leader knows the
  * learner's progress.
  */
-export function refusePromotion(leader: RaftMember, id: MemberId): EtcdFault | null {
+export function checkPromotion(leader: RaftMember, id: MemberId): EtcdFault | null {
   const { config, leading, data } = leader;
   const progress = id === leader.id ? lastIndex(data) : leading?.progress.get(id)?.match;
   if (config.member(id) === undefined || progress === undefined) return notFound();
-  if (progress < lastIndex(data) * readyShare) {
-    const sentence = 'can only promote a learner member which is in sync with leader';
-    return new EtcdFault('learner-not-ready', `etcdserver: ${sentence}`);
+  if (progress < lastIndex(data) * promotionThreshold) {
+    const message = 'can only promote a learner member which is in sync with leader';
+    return new EtcdFault('learner-not-ready', `etcdserver: ${message}`);
   }
-  const isReady = isStartedQuorum(started(leader) + 1, config.voters.length + 1, false);
+  const isReady = isStartedQuorum(startedVoterCount(leader) + 1, config.voters.length + 1, false);
   return isReady ? null : notEnoughStarted();
 }
 
-function started({ config }: RaftMember): number {
+function startedVoterCount({ config }: RaftMember): number {
   return config.voters.filter(({ name }) => name !== '').length;
 }
 
@@ -79,8 +75,8 @@ function connectedVoters(net: RaftNetwork, member: RaftMember): number {
 }
 
 function notEnoughStarted(): EtcdFault {
-  const sentence = 're-configuration failed due to not enough started members';
-  return new EtcdFault('unhealthy-cluster', `etcdserver: ${sentence}`);
+  const message = 're-configuration failed due to not enough started members';
+  return new EtcdFault('unhealthy-cluster', `etcdserver: ${message}`);
 }
 
 function unhealthy(): EtcdFault {

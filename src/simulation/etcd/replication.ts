@@ -1,12 +1,12 @@
 import type { MemberId } from '../../../machines/facts.ts';
-import { type Command, type ConfigChange, type LogEntry, memberOf } from './commands.ts';
+import { type Command, type ConfigChange, changedMemberId, type LogEntry } from './commands.ts';
 import { commonIndex, lastIndex, termAt } from './disk.ts';
 import type { Leadership, Progress, RaftMember } from './member.ts';
 import { linkedBothWays, type RaftNetwork } from './network.ts';
 import { heartbeatMs } from './timing.ts';
 
 /** An append message with the leader's log up to an index, as sent. It may outlive the leader. */
-interface Append {
+interface AppendMessage {
   readonly leader: RaftMember;
   readonly term: number;
   /** The index up to which the leader believes that the logs match. */
@@ -27,7 +27,7 @@ export function append(
   const index = lastIndex(data) + 1;
   if (command.kind === 'config') {
     leading.pendingConfigIndex = index;
-    announce(net, leader, { index, change: command.change });
+    emitConfigChange(net, leader, { index, change: command.change });
   }
   data.log.push({ index, term: leading.term, command, proposalId });
   commit(net, leader, leading);
@@ -35,13 +35,13 @@ export function append(
   return true;
 }
 
-function announce(
+function emitConfigChange(
   net: RaftNetwork,
   leader: RaftMember,
   { index, change }: { readonly index: number; readonly change: ConfigChange },
 ): void {
   const { config, leading } = leader;
-  const memberId = memberOf(change);
+  const memberId = changedMemberId(change);
   const member = 'member' in change ? change.member : config.member(memberId);
   if (member === undefined || leading === null) return;
   const match = leading.progress.get(memberId)?.match ?? 0;
@@ -80,11 +80,11 @@ export function send(net: RaftNetwork, leader: RaftMember, id: MemberId): void {
   const { leading, data } = leader;
   if (leading === null) return;
   const progress = progressOf(leading, id);
-  if (progress.inFlight || !lacksSomething(leader, progress)) return;
+  if (progress.inFlight || !needsAppend(leader, progress)) return;
   const peer = net.peer(leader, id);
   if (peer === null || !net.linked(leader, peer)) return;
   const upTo = Math.min(lastIndex(data), progress.match + batchEntries(net));
-  const message: Append = {
+  const message: AppendMessage = {
     leader,
     term: leading.term,
     match: progress.match,
@@ -102,7 +102,7 @@ function batchEntries({ catchUpEntriesPerSecond }: RaftNetwork): number {
   return Math.max(1, Math.floor((catchUpEntriesPerSecond * heartbeatMs) / 1_000));
 }
 
-function lacksSomething({ data }: RaftMember, { match, commitSent }: Progress): boolean {
+function needsAppend({ data }: RaftMember, { match, commitSent }: Progress): boolean {
   return match < lastIndex(data) || commitSent < data.commit;
 }
 
@@ -112,11 +112,11 @@ export function progressOf({ progress }: Leadership, id: MemberId): Progress {
   return known;
 }
 
-function deliver(net: RaftNetwork, peer: RaftMember, message: Append): void {
+function deliver(net: RaftNetwork, peer: RaftMember, message: AppendMessage): void {
   const { leader, term } = message;
   const arrives = peer.process.isActive && net.world.reaches(leader.host, peer.host);
-  if (!arrives) return void lost(net, peer, message);
-  if (!follow(net, peer, { leader, term })) return void lost(net, peer, message);
+  if (!arrives) return void onAppendLost(net, peer, message);
+  if (!follow(net, peer, { leader, term })) return void onAppendLost(net, peer, message);
   const delayMs = peer.disk.fsyncDelayMs;
   if (delayMs > 0) net.world.clock.setTimeout(() => persist(net, peer, message), delayMs);
   else persist(net, peer, message);
@@ -151,15 +151,15 @@ export function follow(
   return true;
 }
 
-function persist(net: RaftNetwork, peer: RaftMember, message: Append): void {
+function persist(net: RaftNetwork, peer: RaftMember, message: AppendMessage): void {
   const { leader, term, match, upTo, upToTerm } = message;
   const outdated = peer.data.term !== term || termAt(leader.data, upTo) !== upToTerm;
-  if (outdated || !peer.process.isActive) return void lost(net, peer, message);
+  if (outdated || !peer.process.isActive) return void onAppendLost(net, peer, message);
   const common = Math.min(upTo, commonIndex(leader.data, peer.data));
   // Rejected as out of order. The next heartbeat stops a member that has lost entries.
-  if (common < match) return void lost(net, peer, message);
+  if (common < match) return void onAppendLost(net, peer, message);
   if (common < upTo && !overwrite(peer, leader.data.log.slice(common, upTo))) {
-    return void lost(net, peer, message);
+    return void onAppendLost(net, peer, message);
   }
   peer.commitTo(Math.min(message.commit, upTo));
   // A message with only a commit index needs no reply.
@@ -184,7 +184,7 @@ function overwrite(peer: RaftMember, entries: readonly LogEntry[]): boolean {
   return true;
 }
 
-function lost(net: RaftNetwork, peer: RaftMember, { leader, term }: Append): void {
+function onAppendLost(net: RaftNetwork, peer: RaftMember, { leader, term }: AppendMessage): void {
   if (leader.leading?.term !== term) return;
   progressOf(leader.leading, peer.id).inFlight = false;
   // The peer may have restarted since.
@@ -192,12 +192,12 @@ function lost(net: RaftNetwork, peer: RaftMember, { leader, term }: Append): voi
   if (current !== null && net.linked(leader, current)) net.wake();
 }
 
-function acknowledge(net: RaftNetwork, peer: RaftMember, message: Append): void {
+function acknowledge(net: RaftNetwork, peer: RaftMember, message: AppendMessage): void {
   const { leader, term, upTo } = message;
   const { leading } = leader;
   if (leading?.term !== term) return;
   if (!leader.process.isActive || !net.world.reaches(peer.host, leader.host)) {
-    return void lost(net, peer, message);
+    return void onAppendLost(net, peer, message);
   }
   const progress = progressOf(leading, peer.id);
   progress.inFlight = false;
@@ -211,17 +211,17 @@ function acknowledge(net: RaftNetwork, peer: RaftMember, message: Append): void 
 /** Commits what a majority of the voters has, if it is from the leader's own term. */
 export function commit(net: RaftNetwork, leader: RaftMember, leading: Leadership): void {
   const { config, data } = leader;
-  const held = config.voters
+  const matchIndexes = config.voters
     .map(({ id }) => (id === leader.id ? lastIndex(data) : progressOf(leading, id).match))
     .sort((a, b) => b - a);
-  const index = held[config.quorum - 1] ?? 0;
+  const index = matchIndexes[config.quorum - 1] ?? 0;
   if (index <= data.commit || termAt(data, index) !== leading.term) return;
   leader.commitTo(index);
   broadcast(net, leader);
 }
 
 /** Checks whether the leader can accept a proposal of this kind now. */
-export function accepts({ leading, applied }: RaftMember, { kind }: Command): boolean {
+export function acceptsProposal({ leading, applied }: RaftMember, { kind }: Command): boolean {
   if (leading === null || leading.transferTo !== null) return false;
   return kind !== 'config' || leading.pendingConfigIndex <= applied;
 }

@@ -4,24 +4,24 @@ import { growsDatabase, noSpace } from './database-size.ts';
 import type { Outcome, RaftMember } from './member.ts';
 import type { RaftNetwork } from './network.ts';
 import { noLeader, propose } from './proposals.ts';
-import { readThroughQuorum } from './reads.ts';
-import type { Written } from './state-machine.ts';
+import { linearizableRead } from './reads.ts';
+import type { WrittenKey } from './state-machine.ts';
 
 /** A member's answer, sent `laterMs` from now. `written` lists the writes that it acknowledges. */
 export interface Answer<T> {
   readonly value: T;
   readonly laterMs?: number;
-  readonly written?: readonly Written[];
+  readonly written?: readonly WrittenKey[];
   readonly revision?: number;
 }
 
 export type Reply<T> = (answer: Answer<T> | EtcdFault) => void;
 
 /** A member's handler for a call. It may never reply. */
-export type Service<T> = (net: RaftNetwork, member: RaftMember, reply: Reply<T>) => void;
+export type RequestHandler<T> = (net: RaftNetwork, member: RaftMember, reply: Reply<T>) => void;
 
 /** Answers from the member's own state. */
-export function local<T>(answer: (member: RaftMember) => T | EtcdFault): Service<T> {
+export function local<T>(answer: (member: RaftMember) => T | EtcdFault): RequestHandler<T> {
   return (_net, member, reply) => {
     const value = answer(member);
     reply(value instanceof EtcdFault ? value : { value });
@@ -29,17 +29,21 @@ export function local<T>(answer: (member: RaftMember) => T | EtcdFault): Service
 }
 
 /** Answers from the member's own state, but a learner refuses. */
-export function localOfVoter<T>(answer: (member: RaftMember) => T): Service<T> {
-  return local((member) => (isLearner(member) ? learnerRefuses() : answer(member)));
+export function localVoterOnly<T>(answer: (member: RaftMember) => T): RequestHandler<T> {
+  return local((member) => (isLearner(member) ? learnerError() : answer(member)));
 }
 
 /** Answers from the member's state, once a quorum has confirmed that it is up to date. */
-export function linearizable<T>(answer: (member: RaftMember) => T): Service<T> {
+export function linearizable<T>(answer: (member: RaftMember) => T): RequestHandler<T> {
   return (net, member, reply) => {
-    const refusal = refuseQuorumCall(member);
+    const refusal = checkQuorumCall(member);
     if (refusal !== null) return void reply(refusal);
-    readThroughQuorum(net, member, (took) =>
-      reply(took instanceof EtcdFault ? took : { value: answer(member), laterMs: took }),
+    linearizableRead(net, member, (latencyOrError) =>
+      reply(
+        latencyOrError instanceof EtcdFault
+          ? latencyOrError
+          : { value: answer(member), laterMs: latencyOrError },
+      ),
     );
   };
 }
@@ -48,9 +52,9 @@ export function linearizable<T>(answer: (member: RaftMember) => T): Service<T> {
 export function write<T>(
   command: Command,
   answer: (member: RaftMember, applied: Exclude<Outcome, EtcdFault>) => T,
-): Service<T> {
+): RequestHandler<T> {
   return (net, member, reply) => {
-    const refusal = refuseQuorumCall(member);
+    const refusal = checkQuorumCall(member);
     if (refusal !== null) return void reply(refusal);
     if (growsDatabase(command) && member.machine.size.isFull) {
       raiseAlarm(net, member);
@@ -77,8 +81,8 @@ function raiseAlarm(net: RaftNetwork, member: RaftMember): void {
  * Returns the error with which a member immediately rejects a call that needs quorum, or null if it
  * attempts the call.
  */
-export function refuseQuorumCall(member: RaftMember): EtcdFault | null {
-  if (isLearner(member)) return learnerRefuses();
+export function checkQuorumCall(member: RaftMember): EtcdFault | null {
+  if (isLearner(member)) return learnerError();
   return member.leaderId === null ? noLeader() : null;
 }
 
@@ -87,6 +91,6 @@ function isLearner({ config, id }: RaftMember): boolean {
   return config.member(id)?.learner ?? !config.removed.has(id);
 }
 
-function learnerRefuses(): EtcdFault {
+function learnerError(): EtcdFault {
   return new EtcdFault('learner-refuses', 'etcdserver: rpc not supported for learner');
 }

@@ -6,7 +6,7 @@ import type { DataDir, EtcdDisk } from './disk.ts';
 import { clusterIdOf, compareIds, memberIdOf } from './identifiers.ts';
 import type { RaftMember } from './member.ts';
 import type { SimulatedProcess } from './process.ts';
-import { bootstrapAskTimeoutMs, dialTimeoutMs, silentPeerTimeoutMs } from './timing.ts';
+import { bootstrapQueryTimeoutMs, dialTimeoutMs, unresponsivePeerTimeoutMs } from './timing.ts';
 import { type EtcdWorld, hostOf } from './world.ts';
 
 /** The options for starting one etcd. `launch` is ignored if the disk has data. */
@@ -45,7 +45,7 @@ interface PlannedMember {
 export function startUp(start: StartUp): void {
   const { process, options, run } = start;
   const { disk, launch, name, peerUrl } = options;
-  const end = (kind: EtcdExitKind, sentence: string) => process.end(kind, sentence);
+  const end = (kind: EtcdExitKind, message: string) => process.end(kind, message);
   if (disk.trouble === 'EIO')
     return void end('crashed', 'Reading the data directory failed with an I/O error.');
   if (disk.trouble !== null) {
@@ -64,20 +64,20 @@ export function startUp(start: StartUp): void {
   if (!own?.urls.includes(peerUrl)) {
     return void end('member-mismatch', `The initial cluster does not have ${name} at ${peerUrl}.`);
   }
-  if (launch.clusterState === 'new') found(start, planned, end);
+  if (launch.clusterState === 'new') bootstrapCluster(start, planned, end);
   else join(start, planned, end);
 }
 
-type End = (kind: EtcdExitKind, sentence: string) => void;
+type ExitFunction = (kind: EtcdExitKind, message: string) => void;
 
 /**
  * Forms a new cluster. A member that lost its disk can start empty under its old ID this way. Only
  * a reachable peer that knows the member as started prevents that.
  */
-function found(
+function bootstrapCluster(
   { process, options, ...start }: StartUp,
   planned: readonly PlannedMember[],
-  end: End,
+  end: ExitFunction,
 ) {
   const token = options.launch.clusterToken;
   const members = planned
@@ -85,19 +85,23 @@ function found(
     .sort((a, b) => compareIds(a.id, b.id));
   const memberId = memberIdOf([options.peerUrl], token);
   const urls = otherUrls(planned, options.name);
-  ask({ ...start, process, options }, { urls, silentMs: bootstrapAskTimeoutMs }, (peer) => {
-    if (peer?.config.member(memberId)?.clientUrls.length) {
-      end('member-mismatch', `Member ${memberId} has already been bootstrapped.`);
-      return;
-    }
-    const clusterId = clusterIdOf(members.map(({ id }) => id));
-    const log = members.map((member, at): LogEntry => {
-      const change = { kind: 'add', member } as const;
-      return { index: at + 1, term: 1, command: { kind: 'config', change }, proposalId: null };
-    });
-    const commit = log.length;
-    start.run({ memberId, clusterId, term: 1, votedFor: null, log, commit });
-  });
+  queryPeers(
+    { ...start, process, options },
+    { urls, silentMs: bootstrapQueryTimeoutMs },
+    (peer) => {
+      if (peer?.config.member(memberId)?.clientUrls.length) {
+        end('member-mismatch', `Member ${memberId} has already been bootstrapped.`);
+        return;
+      }
+      const clusterId = clusterIdOf(members.map(({ id }) => id));
+      const log = members.map((member, at): LogEntry => {
+        const change = { kind: 'add', member } as const;
+        return { index: at + 1, term: 1, command: { kind: 'config', change }, proposalId: null };
+      });
+      const commit = log.length;
+      start.run({ memberId, clusterId, term: 1, votedFor: null, log, commit });
+    },
+  );
 }
 
 /** Returns an initial member of a new cluster. */
@@ -108,10 +112,10 @@ export function foundingMember(name: string, peerUrl: string, token: string): Me
 }
 
 /** Joins an existing cluster, whose members must match the initial cluster exactly. */
-function join(start: StartUp, planned: readonly PlannedMember[], end: End): void {
+function join(start: StartUp, planned: readonly PlannedMember[], end: ExitFunction): void {
   const { options } = start;
   const urls = otherUrls(planned, options.name);
-  ask(start, { urls, silentMs: silentPeerTimeoutMs }, (peer) => {
+  queryPeers(start, { urls, silentMs: unresponsivePeerTimeoutMs }, (peer) => {
     if (peer === null) {
       return end(
         'peers-unreachable',
@@ -121,7 +125,9 @@ function join(start: StartUp, planned: readonly PlannedMember[], end: End): void
     }
     const { members } = peer.config;
     const matches = (member: Member) =>
-      planned.some(({ urls: told }) => told.some((url) => member.peerUrls.includes(url)));
+      planned.some(({ urls: plannedUrls }) =>
+        plannedUrls.some((url) => member.peerUrls.includes(url)),
+      );
     const own = members.find(({ peerUrls }) => peerUrls.includes(options.peerUrl));
     if (members.length !== planned.length || !members.every(matches) || own === undefined) {
       return end(
@@ -147,7 +153,7 @@ function isOlder(version: string, than: string): boolean {
 }
 
 /** Asks the peers in turn until one answers. */
-function ask(
+function queryPeers(
   start: StartUp,
   { urls, silentMs }: { readonly urls: readonly string[]; readonly silentMs: number },
   done: (peer: RaftMember | null) => void,
@@ -155,16 +161,16 @@ function ask(
   const [url, ...others] = urls;
   if (url === undefined) return void done(null);
   const { world, process, peerAt } = start;
-  const [here, there] = [process.host, hostOf(url)];
-  const next = () => ask(start, { urls: others, silentMs }, done);
-  const goesThrough = world.reaches(here, there) && world.reaches(there, here);
-  if (!goesThrough) return void process.later(Math.min(dialTimeoutMs, silentMs), next);
+  const [localHost, peerHost] = [process.host, hostOf(url)];
+  const next = () => queryPeers(start, { urls: others, silentMs }, done);
+  const isReachable = world.reaches(localHost, peerHost) && world.reaches(peerHost, localHost);
+  if (!isReachable) return void process.later(Math.min(dialTimeoutMs, silentMs), next);
   const peer = peerAt(url);
   if (peer?.process.isPaused) return void process.later(silentMs, next);
-  process.later(world.latencyMs(here, there) + world.latencyMs(there, here), () => {
-    const answers = peer?.member?.process.isActive ? peer.member : null;
-    if (answers === null || answers.config.members.length === 0) next();
-    else done(answers);
+  process.later(world.latencyMs(localHost, peerHost) + world.latencyMs(peerHost, localHost), () => {
+    const responder = peer?.member?.process.isActive ? peer.member : null;
+    if (responder === null || responder.config.members.length === 0) next();
+    else done(responder);
   });
 }
 

@@ -12,7 +12,7 @@ import { ClusterConfig } from './cluster-config.ts';
 import type { Command } from './commands.ts';
 import { DatabaseSize, growsDatabase, noSpace } from './database-size.ts';
 import { KeyHistory } from './key-history.ts';
-import type { Keyspace, Stored } from './keyspace.ts';
+import type { Keyspace, StoredValue } from './keyspace.ts';
 
 interface Lease {
   readonly ttlSeconds: number;
@@ -20,17 +20,17 @@ interface Lease {
 }
 
 /** A key that was written. `value` is null if it was deleted. */
-export interface Written {
+export interface WrittenKey {
   readonly key: string;
   readonly value: string | null;
 }
 
 /** The outcome of an applied entry. */
-export interface Applied {
+export interface ApplyResult {
   readonly revision: number;
   readonly succeeded: boolean;
   readonly found: readonly (readonly KeyValue[])[];
-  readonly written: readonly Written[];
+  readonly written: readonly WrittenKey[];
 }
 
 /** etcd's state after applying the log: keys, leases and the member list. */
@@ -42,9 +42,9 @@ export class StateMachine {
   /** The members that have reported a full database. */
   readonly alarms = new Set<MemberId>();
   revision = 1;
-  readonly #keys = new Map<string, Stored>();
+  readonly #keys = new Map<string, StoredValue>();
 
-  get keys(): ReadonlyMap<string, Stored> {
+  get keys(): ReadonlyMap<string, StoredValue> {
     return this.#keys;
   }
 
@@ -63,33 +63,35 @@ export class StateMachine {
   }
 
   /** Applies a command. Returns an `EtcdFault` when the entry had no effect. */
-  apply(command: Command): Applied | EtcdFault {
+  apply(command: Command): ApplyResult | EtcdFault {
     if (this.alarms.size > 0 && growsDatabase(command)) return noSpace();
     this.size.apply(command);
     switch (command.kind) {
       case 'noop':
       case 'flood':
-        return this.#done();
+        return this.#result();
       case 'compact':
         this.history.compact(this.revision);
-        return this.#done();
+        return this.#result();
       case 'config':
-        return this.config.refusalOf(command.change) ?? this.#after(this.config, command);
+        return (
+          this.config.refusalOf(command.change) ?? this.#applyConfigChange(this.config, command)
+        );
       case 'raise':
         this.alarms.add(command.memberId);
-        return this.#done();
+        return this.#result();
       case 'disarm':
         this.alarms.delete(command.memberId);
-        return this.#done();
+        return this.#result();
       case 'publish':
         this.config.publish(command.memberId, command.name, command.clientUrl);
-        return this.#done();
+        return this.#result();
       case 'restored':
         this.#restore(command.keyspace, command.revision);
-        return this.#done();
+        return this.#result();
       case 'grantLease':
         this.leases.set(command.leaseId, { ttlSeconds: command.ttlSeconds, keys: new Set() });
-        return this.#done();
+        return this.#result();
       case 'revokeLease':
         return this.#revoke(command.leaseId);
       case 'transaction':
@@ -97,12 +99,15 @@ export class StateMachine {
     }
   }
 
-  #after(config: ClusterConfig, { change }: Extract<Command, { kind: 'config' }>): Applied {
+  #applyConfigChange(
+    config: ClusterConfig,
+    { change }: Extract<Command, { kind: 'config' }>,
+  ): ApplyResult {
     config.apply(change);
-    return this.#done();
+    return this.#result();
   }
 
-  #done(written: readonly Written[] = []): Applied {
+  #result(written: readonly WrittenKey[] = []): ApplyResult {
     return { revision: this.revision, succeeded: true, found: [], written };
   }
 
@@ -117,28 +122,28 @@ export class StateMachine {
     this.history.compact(revision);
   }
 
-  #revoke(leaseId: LeaseId): Applied | EtcdFault {
+  #revoke(leaseId: LeaseId): ApplyResult | EtcdFault {
     const lease = this.leases.get(leaseId);
     if (lease === undefined) return leaseNotFound();
     const written = [...lease.keys].map((key) => ({ key, value: null }));
     this.leases.delete(leaseId);
     for (const { key } of written) this.#set(key, null, this.revision + 1);
     if (written.length > 0) this.revision += 1;
-    return this.#done(written);
+    return this.#result(written);
   }
 
-  #transact({ conditions, success, failure }: Transaction): Applied | EtcdFault {
-    const succeeded = conditions.every((condition) => this.#holds(condition));
+  #transact({ conditions, success, failure }: Transaction): ApplyResult | EtcdFault {
+    const succeeded = conditions.every((condition) => this.#conditionPasses(condition));
     const operations = succeeded ? success : (failure ?? []);
     if (operations.some((operation) => this.#leaseIsMissing(operation))) return leaseNotFound();
     const at = this.revision + 1;
-    const written: Written[] = [];
-    const found = operations.map((operation) => this.#run(operation, at, written));
+    const written: WrittenKey[] = [];
+    const found = operations.map((operation) => this.#runOperation(operation, at, written));
     if (written.length > 0) this.revision = at;
     return { revision: this.revision, succeeded, found, written };
   }
 
-  #holds(condition: Condition): boolean {
+  #conditionPasses(condition: Condition): boolean {
     const stored = this.#keys.get(condition.key);
     if ('leaseId' in condition) return (stored?.leaseId ?? '0') === condition.leaseId;
     return 'createRevision' in condition
@@ -151,12 +156,16 @@ export class StateMachine {
     return !this.leases.has(operation.leaseId);
   }
 
-  #run(operation: Operation, revision: number, written: Written[]): readonly KeyValue[] {
+  #runOperation(
+    operation: Operation,
+    revision: number,
+    written: WrittenKey[],
+  ): readonly KeyValue[] {
     const { key } = operation;
     const stored = this.#keys.get(key);
     switch (operation.kind) {
       case 'get':
-        if (operation.prefix) return this.#under(key);
+        if (operation.prefix) return this.#getByPrefix(key);
         return stored === undefined ? [] : [pairOf(key, stored)];
       case 'put': {
         const { leaseId = null } = operation;
@@ -169,7 +178,7 @@ export class StateMachine {
         return [];
       }
       case 'delete':
-        for (const one of this.#within(key, operation.end)) {
+        for (const one of this.#keysInRange(key, operation.end)) {
           this.#detach(one, this.#keys.get(one));
           this.#set(one, null, revision);
           written.push({ key: one, value: null });
@@ -178,22 +187,22 @@ export class StateMachine {
     }
   }
 
-  #set(key: string, stored: Stored | null, revision: number): void {
+  #set(key: string, stored: StoredValue | null, revision: number): void {
     if (stored === null) this.#keys.delete(key);
     else this.#keys.set(key, stored);
     this.history.add({ revision, key, stored });
   }
 
-  #detach(key: string, stored: Stored | undefined): void {
+  #detach(key: string, stored: StoredValue | undefined): void {
     if (stored?.leaseId) this.leases.get(stored.leaseId)?.keys.delete(key);
   }
 
-  #within(key: string, end: string | undefined): readonly string[] {
+  #keysInRange(key: string, end: string | undefined): readonly string[] {
     if (end === undefined) return this.#keys.has(key) ? [key] : [];
     return [...this.#keys.keys()].filter((one) => one >= key && one < end).sort();
   }
 
-  #under(prefix: string): readonly KeyValue[] {
+  #getByPrefix(prefix: string): readonly KeyValue[] {
     return [...this.#keys]
       .filter(([key]) => key.startsWith(prefix))
       .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -201,7 +210,7 @@ export class StateMachine {
   }
 }
 
-function pairOf(key: string, stored: Stored): KeyValue {
+function pairOf(key: string, stored: StoredValue): KeyValue {
   const { value, createRevision, modRevision, leaseId } = stored;
   return {
     key,

@@ -22,11 +22,11 @@ export const minLeaseSeconds = 2;
  * for unresponsive processes.
  */
 export const dialTimeoutMs = 2_000;
-export const silentPeerTimeoutMs = 10_000;
+export const unresponsivePeerTimeoutMs = 10_000;
 /** The timeout per peer when a new cluster is formed. */
-export const bootstrapAskTimeoutMs = 1_000;
+export const bootstrapQueryTimeoutMs = 1_000;
 
 /** Returns the time of the next heartbeat after `nowMs`. All leaders use the same times. */
-export function nextBeatMs(nowMs: number): number {
+export function nextHeartbeatMs(nowMs: number): number {
   return (Math.floor(nowMs / heartbeatMs) + 1) * heartbeatMs;
 }

@@ -1,11 +1,11 @@
 import type { WatchOptions } from '../../etcd/client/endpoint.ts';
 import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
-import type { WatchAnswer } from '../../etcd/client/watch-messages.ts';
+import type { WatchResponse } from '../../etcd/client/watch-messages.ts';
 import type { RaftMember } from './member.ts';
-import { local, type Service } from './requests.ts';
+import { local, type RequestHandler } from './requests.ts';
 
 type Call = <T>(
-  service: Service<T>,
+  service: RequestHandler<T>,
   options: { signal: AbortSignal; timeoutMs?: number },
 ) => Promise<T>;
 
@@ -14,9 +14,9 @@ const timeoutMs = 3_600_000;
 
 /** Watches all keys. A caller that does not ask for the next answer lags, like a slow reader. */
 export async function watch(call: Call, { from, signal }: WatchOptions) {
-  const begun = local((member) => ({ member, revision: member.machine.revision }));
-  const { member, revision } = await call(begun, { signal });
-  async function* answers(): AsyncGenerator<WatchAnswer> {
+  const startWatch = local((member) => ({ member, revision: member.machine.revision }));
+  const { member, revision } = await call(startWatch, { signal });
+  async function* answers(): AsyncGenerator<WatchResponse> {
     yield { revision, events: [], isPartial: false };
     for (let next = from; ; ) {
       const answer = await call(eventsFrom(next, member), { signal, timeoutMs });
@@ -28,18 +28,18 @@ export async function watch(call: Call, { from, signal }: WatchOptions) {
 }
 
 /** Answers once there are events from this revision on. */
-function eventsFrom(from: number, watched: RaftMember): Service<WatchAnswer> {
+function eventsFrom(from: number, watched: RaftMember): RequestHandler<WatchResponse> {
   return (_net, member, reply) => {
     if (member !== watched)
       return reply(new EtcdFault('unavailable', 'The connection was closed.'));
-    const look = () => {
+    const replyWhenReady = () => {
       const { revision, history } = member.machine;
-      if (revision < from) return member.whenApplied(member.applied + 1, look);
+      if (revision < from) return member.whenApplied(member.applied + 1, replyWhenReady);
       const events = history.since(from);
       reply(
         events instanceof EtcdFault ? events : { value: { revision, events, isPartial: false } },
       );
     };
-    look();
+    replyWhenReady();
   };
 }

@@ -12,10 +12,13 @@ export function raiseRemovalLimit(machine: SimulatedMachine, limit: number): voi
 }
 
 /** Gossip is not encrypted here, so the other cluster's hosts are cut off instead. */
-export function changeGossipKey({ machines, links }: World, strangers: readonly string[]): void {
-  const own = machines.map(({ address }) => address);
-  links.cut(own, strangers);
-  links.cut(strangers, own);
+export function changeGossipKey(
+  { machines, links }: World,
+  unrelatedHosts: readonly string[],
+): void {
+  const ownHosts = machines.map(({ address }) => address);
+  links.cut(ownHosts, unrelatedHosts);
+  links.cut(unrelatedHosts, ownHosts);
   for (const machine of machines) machine.stopService(false)();
 }
 
@@ -47,13 +50,13 @@ export function moveDataAside(world: World, nodes: readonly Node[]): Promise<voi
 
 /** Moves a node's data aside, and records for the checkers that the operator discarded it. */
 export function discardData(world: World, { machine, report }: Node, reason: string): void {
-  world.noteLoss(machine);
+  world.recordDiskLoss(machine);
   if (report.cluster.lineage !== null) world.givenUp.add(report.cluster.lineage);
   machine.disk.moveAside(reason);
 }
 
 /** Removes the identity and the markers that e2d keeps outside of etcd's data. */
-export function forgetCluster(machine: SimulatedMachine): void {
+export function clearClusterState(machine: SimulatedMachine): void {
   machine.identity = null;
   machine.reach = null;
   machine.lastSeen = undefined;
@@ -64,9 +67,9 @@ export function forgetCluster(machine: SimulatedMachine): void {
 
 /** Sets up an empty machine with the name and the address of a lost one. */
 export function replaceMachine(world: World, machine: SimulatedMachine): void {
-  world.noteLoss(machine);
+  world.recordDiskLoss(machine);
   machine.disk.wipe();
-  forgetCluster(machine);
+  clearClusterState(machine);
   const peer = world.machines.find(({ isGone }) => !isGone);
   machine.certificates = peer?.certificates ?? oldCaFiles();
   machine.isGone = false;

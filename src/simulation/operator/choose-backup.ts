@@ -1,5 +1,5 @@
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
-import { shellOn } from './shell.ts';
+import { commandEnvironmentOn } from './shell.ts';
 import type { Node } from './step.ts';
 
 const snapshotName = String.raw`\d{4}-\d\d-\d\dT[\w:-]+(?:@\d+)?`;
@@ -9,7 +9,7 @@ const suggestion = new RegExp(
 );
 
 /** Returns the restore points that a message suggests, as arguments of `e2d restore`. */
-export function pointsIn(message: string): readonly (readonly string[])[] {
+export function parseRestorePoints(message: string): readonly (readonly string[])[] {
   return [...message.matchAll(suggestion)].map(([, name, revision = '']) =>
     name === undefined ? ['--to-revision', revision] : [name],
   );
@@ -20,12 +20,12 @@ export function pointsIn(message: string): readonly (readonly string[])[] {
  * newest first, and those of other clusters only if this cluster has none.
  */
 export async function listedBackups({ machine, report }: Node): Promise<readonly string[]> {
-  const backup = await shellOn(machine).openBackup();
+  const backup = await commandEnvironmentOn(machine).openBackup();
   const entries = backup?.listing.entries ?? [];
   const urls = [report.etcd, ...report.peers].map(({ clientUrl }) => clientUrl);
-  const own = entries
+  const ownSnapshots = entries
     .filter(isE2dEntry)
     .filter(({ record }) => record.members.some((one) => urls.includes(one.clientUrls[0] ?? '')));
-  if (own.length > 0) return own.map(({ id }) => `${id}@latest`);
+  if (ownSnapshots.length > 0) return ownSnapshots.map(({ id }) => `${id}@latest`);
   return entries.map(({ id }) => id);
 }

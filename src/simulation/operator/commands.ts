@@ -4,10 +4,10 @@ import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Invocation } from '../../cli/command.ts';
 import { restoreCommands } from '../../cli/restore/commands.ts';
-import { planRecovery, viewOf } from '../../cli/restore/plan-recovery.ts';
+import { planRecovery, recoveryViewOf } from '../../cli/restore/plan-recovery.ts';
 import { recoverableLineage, refused, restoreModeOf } from '../../cli/restore/refusals.ts';
 import type { RecoveryView } from '../../cli/restore/render-recovery.ts';
-import { findInBackup, planOrder } from '../../cli/restore/restore.ts';
+import { findInBackup, planRequest } from '../../cli/restore/restore.ts';
 import { plannedSources, withoutStore } from '../../cli/restore/stored-sources.ts';
 import { askSurvivors, survivorsIn } from '../../cli/restore/survivors.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -17,7 +17,7 @@ import type { StatedLoss } from '../events.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import { statusOf } from '../status-of.ts';
 import type { World } from '../world.ts';
-import { shellOn } from './shell.ts';
+import { commandEnvironmentOn } from './shell.ts';
 import type { Node } from './step.ts';
 
 /** A command's request to its node, and what the command printed before it asked to confirm. */
@@ -41,7 +41,7 @@ export class RestoreFailed extends E2dError {
   }
 }
 
-const everything = { from: 0, to: Number.POSITIVE_INFINITY };
+const allRevisions = { from: 0, to: Number.POSITIVE_INFINITY };
 const timeoutMs = 3_000;
 const watchMs = 30_000;
 
@@ -71,27 +71,30 @@ async function recover({ machine, report }: Node, invocation: Invocation): Promi
   recoverableLineage(report);
   const { identity, world, address } = machine;
   const { cluster, etcd } = report;
-  const { signal, openBackup, nowMs } = shellOn(machine);
+  const { signal, openBackup, nowMs } = commandEnvironmentOn(machine);
   const { parentLineage } = identity?.lineage === cluster.lineage ? identity : {};
-  const sought = { cluster, parentLineage, etcdVersion: etcd.version, nowMs };
+  const criteria = { cluster, parentLineage, etcdVersion: etcd.version, nowMs };
   const backup = await openBackup();
   const stored = backup
-    ? await plannedSources(backup, sought, invocation)
-    : withoutStore('no backup store is configured', sought);
+    ? await plannedSources(backup, criteria, invocation)
+    : withoutStore('no backup store is configured', criteria);
   const pool = createEndpointPool({}, (url) => world.etcd.endpoint(address, url));
-  const readOwn = async () => ownFiles(machine, report);
-  const asking = askSurvivors(survivorsIn(report), { pool, readOwn, signal, timeoutMs });
-  const survivors = await asking.finally(() => pool.close());
-  const view = viewOf(report, { survivors, stored, parentLineage, movedAside: [] });
+  const readOwn = async () => localDataStatus(machine, report);
+  const survivorQuery = askSurvivors(survivorsIn(report), { pool, readOwn, signal, timeoutMs });
+  const survivors = await survivorQuery.finally(() => pool.close());
+  const view = recoveryViewOf(report, { survivors, stored, parentLineage, movedAside: [] });
   const { order, chosen } = planRecovery({ told: report, view, stored }, invocation);
   const otherSources = view.ranked.sources
     .filter(({ unfit }) => unfit === null)
     .flatMap(sourceArgument)
     .filter((name) => name !== (order.snapshotId ?? 'this-node'));
-  return { order, loss: lossStated(chosen, view), otherSources };
+  return { order, loss: statedLoss(chosen, view), otherSources };
 }
 
-function ownFiles({ disk }: SimulatedMachine, { etcd }: StatusReport): SurvivorStatus | null {
+function localDataStatus(
+  { disk }: SimulatedMachine,
+  { etcd }: StatusReport,
+): SurvivorStatus | null {
   const { data, state } = disk;
   if (data === null || state !== 'readable' || data.memberId !== etcd.memberId) return null;
   const { term: raftTerm, index, revision } = endOfLog(data);
@@ -110,14 +113,14 @@ function sourceArgument({ source }: RankedSource): readonly string[] {
   return source.survivor.isOwn ? ['this-node'] : [];
 }
 
-function lossStated(chosen: RankedSource, { latest, ranked }: RecoveryView): StatedLoss {
+function statedLoss(chosen: RankedSource, { latest, ranked }: RecoveryView): StatedLoss {
   const { source, unfit, lost } = chosen;
   const isForeign = source.kind === 'snapshot' && source.snapshot.lineage !== latest.lineage;
-  if (unfit !== null || isForeign) return everything;
+  if (unfit !== null || isForeign) return allRevisions;
   const isOpenEnded = ranked.unfathomed.some(
     ({ name }) => source.kind === 'snapshot' || source.survivor.name !== name,
   );
-  return isOpenEnded ? { ...everything, from: (chosen.revision ?? 0) + 1 } : lost;
+  return isOpenEnded ? { ...allRevisions, from: (chosen.revision ?? 0) + 1 } : lost;
 }
 
 async function restore({ machine, report }: Node, invocation: Invocation): Promise<Request> {
@@ -128,20 +131,20 @@ async function restore({ machine, report }: Node, invocation: Invocation): Promi
   const mode = restoreModeOf(report);
   // The cluster has recovered since the operator read the remedy, so the operator does not confirm.
   if (mode === 'goBack') throw refused('The cluster is running.', 'Nothing was changed.');
-  const { openBackup, nowMs } = shellOn(machine);
+  const { openBackup, nowMs } = commandEnvironmentOn(machine);
   const backup = await openBackup();
   if (backup === null) throw refused('No backup store is configured.', 'Nothing was changed.');
-  const asked = { report, mode, askPosition: async () => null };
-  const found = await findInBackup(backup, asked, invocation);
-  const { order, leftBehind } = planOrder(found, nowMs, invocation);
+  const query = { report, mode, askPosition: async () => null };
+  const found = await findInBackup(backup, query, invocation);
+  const { order, leftBehind } = planRequest(found, nowMs, invocation);
   return { order, loss: leftBehind };
 }
 
 function submit(world: World, { life, name }: SimulatedMachine, { order, loss }: Request): void {
   if (life === null) throw refused('e2d is not running on this machine.', 'Start it.');
   const { driver } = life.node;
-  const obstacle = refuseRestoreRequest(driver.snapshot.context, order);
-  if (obstacle !== null) throw refused(`${obstacle}.`, 'Nothing was changed.');
+  const blocker = refuseRestoreRequest(driver.snapshot.context, order);
+  if (blocker !== null) throw refused(`${blocker}.`, 'Nothing was changed.');
   if (order.kind !== 'callOff') world.happened({ kind: 'confirmed', loss });
   world.happened({ kind: 'ordered', machine: name, order });
   driver.send({ type: 'operator.restore.requested', order });
@@ -153,13 +156,14 @@ async function watch(world: World, machine: SimulatedMachine, request: Request):
   if (life === null || request.order.kind === 'callOff') return;
   const deadlineMs = world.time.nowMs() + watchMs;
   const first = life.entries.length;
-  const faltering = { active: { restoringFromSnapshot: 'faltering' } } as const;
+  const failureState = { active: { restoringFromSnapshot: 'faltering' } } as const;
   while (world.time.nowMs() < deadlineMs && statusOf(machine)?.quorum.state !== 'held') {
     await world.passed(500);
-    const failed = life.entries.slice(first).find(({ snapshot }) => snapshot.matches(faltering));
+    const failed = life.entries.slice(first).find(({ snapshot }) => snapshot.matches(failureState));
     const report = failed && statusOf(machine, failed.snapshot);
     // Only an approval can be replaced during the pause that follows a failure.
-    const isBusy = request.order.kind !== 'approve' && life.node.driver.snapshot.matches(faltering);
+    const isBusy =
+      request.order.kind !== 'approve' && life.node.driver.snapshot.matches(failureState);
     if (!report || isBusy) continue;
     throw new RestoreFailed(report, request.otherSources ?? []);
   }

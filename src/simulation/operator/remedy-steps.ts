@@ -2,13 +2,13 @@ import type { Remedy } from '../../../machines/remedy.ts';
 import { type E2dError, textWithRemedy } from '../../errors/e2d-error.ts';
 import type { World } from '../world.ts';
 import { changeGossipKey, moveDataAside, raiseRemovalLimit, replaceMachine } from './actions.ts';
-import { listedBackups, pointsIn } from './choose-backup.ts';
+import { listedBackups, parseRestorePoints } from './choose-backup.ts';
 import { RestoreFailed, runE2d } from './commands.ts';
 import { resetNodes } from './reset.ts';
 import { type Node, risks, type Step } from './step.ts';
 import { certificateSteps, enableTlsStep } from './tls-steps.ts';
 
-interface Scene {
+interface RemedyContext {
   /** The node whose status shows the remedy. */
   readonly node: Node;
   readonly nodes: readonly Node[];
@@ -21,30 +21,33 @@ export async function stepsFor(
   nodes: readonly Node[],
   world: World,
 ): Promise<readonly Step[]> {
-  const scene = { node, nodes, world };
+  const context = { node, nodes, world };
   const steps = (node.report.waitingFor?.remedies ?? []).map((remedy) =>
-    remedy.kind === 'command' ? commandSteps(remedy, scene) : actionSteps(remedy, scene),
+    remedy.kind === 'command' ? commandSteps(remedy, context) : actionSteps(remedy, context),
   );
   return (await Promise.all(steps)).flat();
 }
 
-function commandSteps({ args, on }: Extract<Remedy, { kind: 'command' }>, scene: Scene): Step[] {
-  const targets = nodesNamed(on, scene);
+function commandSteps(
+  { args, on }: Extract<Remedy, { kind: 'command' }>,
+  context: RemedyContext,
+): Step[] {
+  const targets = nodesNamed(on, context);
   if (args[0] !== 'reset') {
     const risk = args.includes('--source') ? risks.picked : risks.proposed;
-    return targets.map((node) => commandStep(args, risk, { ...scene, node }));
+    return targets.map((node) => commandStep(args, risk, { ...context, node }));
   }
   const text = `e2d reset on ${namesOf(targets)}`;
-  return [{ text, risk: risks.reset, take: () => resetNodes(scene.world, targets) }];
+  return [{ text, risk: risks.reset, take: () => resetNodes(context.world, targets) }];
 }
 
-function commandStep(args: readonly string[], risk: number, scene: Scene): Step {
-  const { machine } = scene.node;
+function commandStep(args: readonly string[], risk: number, context: RemedyContext): Step {
+  const { machine } = context.node;
   return {
     text: `e2d ${args.join(' ')} on ${machine.name}`,
     risk,
-    take: () => runE2d(scene.world, machine, args),
-    instead: (error) => suggestedSteps(error, { args, risk }, scene),
+    take: () => runE2d(context.world, machine, args),
+    instead: (error) => suggestedSteps(error, { args, risk }, context),
   };
 }
 
@@ -52,29 +55,29 @@ function commandStep(args: readonly string[], risk: number, scene: Scene): Step 
 async function suggestedSteps(
   error: E2dError,
   { args, risk }: { readonly args: readonly string[]; readonly risk: number },
-  scene: Scene,
+  context: RemedyContext,
 ): Promise<readonly Step[]> {
   const refusal = textWithRemedy(error);
   const [, name = ''] = /Run "e2d recover" on ([^\s;,.]+)/.exec(refusal) ?? [];
-  const elsewhere = nodesNamed([name], scene).map((node) =>
-    commandStep(['recover'], risk, { ...scene, node }),
+  const otherNodeSteps = nodesNamed([name], context).map((node) =>
+    commandStep(['recover'], risk, { ...context, node }),
   );
-  const atLeast = (least: number) => Math.max(risk, least);
+  const atLeast = (minRisk: number) => Math.max(risk, minRisk);
   const ownData = refusal.includes('--source this-node')
-    ? [commandStep(['recover', '--source', 'this-node'], atLeast(risks.picked), scene)]
+    ? [commandStep(['recover', '--source', 'this-node'], atLeast(risks.picked), context)]
     : [];
   // All nodes read the same backup, so a failed restore is not worth repeating on the others first.
-  const isOnlyWay = error instanceof RestoreFailed && args[0] === 'restore';
-  const pointRisk = isOnlyWay ? risks.next : atLeast(risks.suggested);
-  const points = pointsIn(refusal).map((point) =>
-    commandStep(withSource(args[0], point), pointRisk, scene),
+  const isFailedRestore = error instanceof RestoreFailed && args[0] === 'restore';
+  const pointRisk = isFailedRestore ? risks.next : atLeast(risks.suggested);
+  const points = parseRestorePoints(refusal).map((point) =>
+    commandStep(withSource(args[0], point), pointRisk, context),
   );
-  if (!(error instanceof RestoreFailed)) return [...elsewhere, ...points, ...ownData];
+  if (!(error instanceof RestoreFailed)) return [...otherNodeSteps, ...points, ...ownData];
   const others = error.otherSources.map((source) =>
-    commandStep(['recover', '--source', source], atLeast(risks.picked), scene),
+    commandStep(['recover', '--source', source], atLeast(risks.picked), context),
   );
-  const failing = { ...scene.node, report: error.report };
-  return [...points, ...others, ...(await stepsFor(failing, scene.nodes, scene.world))];
+  const failing = { ...context.node, report: error.report };
+  return [...points, ...others, ...(await stepsFor(failing, context.nodes, context.world))];
 }
 
 function withSource(command: string | undefined, point: readonly string[]): readonly string[] {
@@ -84,32 +87,32 @@ function withSource(command: string | undefined, point: readonly string[]): read
 /** Returns no step for an action that is impossible, such as bringing back a destroyed disk. */
 async function actionSteps(
   { action, flags, on }: Extract<Remedy, { kind: 'action' }>,
-  scene: Scene,
+  context: RemedyContext,
 ): Promise<readonly Step[]> {
-  const { node, world } = scene;
+  const { node, world } = context;
   switch (action) {
     case 'start-members':
       return startSteps(world);
     case 'change-flags':
-      return flagSteps(flags ?? [], scene);
+      return flagSteps(flags ?? [], context);
     case 'enable-tls':
-      return nodesNamed(on, scene).map((one) => enableTlsStep(world, one));
+      return nodesNamed(on, context).map((one) => enableTlsStep(world, one));
     case 'replace-certificates':
-      return certificateSteps(world, nodesNamed(on, scene));
+      return certificateSteps(world, nodesNamed(on, context));
     case 'move-data-aside':
-      return [moveStep(nodesNamed(on, scene), world)];
+      return [moveStep(nodesNamed(on, context), world)];
     case 'choose-cluster':
-      return [moveStep(outvoted(scene.nodes), world)];
+      return [moveStep(nodesOfOtherClusters(context.nodes), world)];
     case 'choose-backup': {
-      const named = pointsIn(node.report.waitingFor?.sentence ?? '');
+      const named = parseRestorePoints(node.report.waitingFor?.sentence ?? '');
       const listed = await listedBackups(node);
       return [
-        ...named.map((point) => commandStep(['restore', ...point], risks.suggested, scene)),
-        ...listed.map((point) => commandStep(['restore', point], risks.picked, scene)),
+        ...named.map((point) => commandStep(['restore', ...point], risks.suggested, context)),
+        ...listed.map((point) => commandStep(['restore', point], risks.picked, context)),
       ];
     }
     case 'replace-backup-store': {
-      const take = () => resetNodes(world, scene.nodes, () => world.store?.replaceWithEmpty());
+      const take = () => resetNodes(world, context.nodes, () => world.store?.replaceWithEmpty());
       return [
         { text: 'reset all nodes, with a new backup store', risk: risks.abandonBackup, take },
       ];
@@ -120,17 +123,20 @@ async function actionSteps(
 }
 
 /** The operator knows that the cluster size is right, and which machines belong to the cluster. */
-function flagSteps([flag, value]: readonly string[], { node, world }: Scene): readonly Step[] {
+function flagSteps(
+  [flag, value]: readonly string[],
+  { node, world }: RemedyContext,
+): readonly Step[] {
   const { machine, report } = node;
   if (flag === '--max-removals-per-hour') {
     const take = async () => raiseRemovalLimit(machine, Number(value));
     return [{ text: `restart ${machine.name} with ${flag} ${value}`, risk: risks.none, take }];
   }
-  const strangers = report.peers
+  const unrelatedHosts = report.peers
     .map(({ peerUrl }) => new URL(peerUrl).hostname)
     .filter((host) => world.machines.every(({ address }) => address !== host));
-  if (strangers.length === 0) return [];
-  const take = async () => changeGossipKey(world, strangers);
+  if (unrelatedHosts.length === 0) return [];
+  const take = async () => changeGossipKey(world, unrelatedHosts);
   return [{ text: 'restart all nodes with a new gossip key', risk: risks.none, take }];
 }
 
@@ -153,7 +159,7 @@ function moveStep(nodes: readonly Node[], world: World): Step {
 }
 
 /** Keeps the cluster that was rebuilt last, which has the highest revision. Returns the others. */
-function outvoted(nodes: readonly Node[]): readonly Node[] {
+function nodesOfOtherClusters(nodes: readonly Node[]): readonly Node[] {
   const revisionOf = ({ report }: Node) =>
     Math.max(0, ...report.members.map(({ revision }) => revision ?? 0));
   const [kept] = nodes.toSorted((a, b) => revisionOf(b) - revisionOf(a));
@@ -162,7 +168,10 @@ function outvoted(nodes: readonly Node[]): readonly Node[] {
   );
 }
 
-function nodesNamed(names: readonly string[] | undefined, { node, nodes }: Scene): readonly Node[] {
+function nodesNamed(
+  names: readonly string[] | undefined,
+  { node, nodes }: RemedyContext,
+): readonly Node[] {
   if (names === undefined) return [node];
   return nodes.filter(({ report }) => names.includes(report.node.name));
 }

@@ -7,11 +7,11 @@ import {
 import { isSameAddress } from '../../../machines/quorum.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { DataDir } from '../etcd/disk.ts';
-import { stateOf } from '../etcd/durability.ts';
+import { replayLog } from '../etcd/durability.ts';
 import { isEtcdRunning } from '../health.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
-import { discardData, forgetCluster, whileStopped } from './actions.ts';
+import { clearClusterState, discardData, whileStopped } from './actions.ts';
 import type { Node } from './step.ts';
 
 /** Stops the nodes, runs `e2d reset` on each of them, and starts them again. */
@@ -22,19 +22,24 @@ export function resetNodes(
 ): Promise<void> {
   return whileStopped(world, nodes, () => {
     for (const node of nodes) {
-      requireAllowed(world, node.machine);
+      assertResetAllowed(world, node.machine);
       discardData(world, node, 'reset');
-      forgetCluster(node.machine);
+      clearClusterState(node.machine);
     }
     beforeStart?.();
   });
 }
 
-function requireAllowed(world: World, { identity, disk: { data }, reach }: SimulatedMachine): void {
+function assertResetAllowed(
+  world: World,
+  { identity, disk: { data }, reach }: SimulatedMachine,
+): void {
   const membership = membershipOf({
     identity,
     data:
-      data === null ? { kind: 'none' } : { kind: 'readable', member: data, members: listed(data) },
+      data === null
+        ? { kind: 'none' }
+        : { kind: 'readable', member: data, members: committedMembers(data) },
     marked: reach === null ? [] : [reach],
   });
   const probed = membership.members.map((member) => ({ ...member, probe: probe(world, member) }));
@@ -50,9 +55,9 @@ function probe({ machines }: World, { peerUrl }: KnownMember): MemberProbe {
   const machine = machines.find(({ config }) => isSameAddress(config.urls.peerAdvertise, peerUrl));
   const data = machine !== undefined && isEtcdRunning(machine) ? machine.disk.data : null;
   if (data === null) return { kind: 'unreachable' };
-  return { kind: 'answered', clusterId: data.clusterId, members: listed(data) };
+  return { kind: 'answered', clusterId: data.clusterId, members: committedMembers(data) };
 }
 
-function listed(data: DataDir) {
-  return stateOf(data, 'committed').config.members;
+function committedMembers(data: DataDir) {
+  return replayLog(data, 'committed').config.members;
 }

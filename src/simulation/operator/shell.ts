@@ -5,7 +5,7 @@ import type { SimulatedMachine } from '../simulated-machine.ts';
 import { openBackup } from '../store/simulated-restore.ts';
 
 /** Returns what a command can reach when the operator runs it on this machine. */
-export function shellOn(machine: SimulatedMachine) {
+export function commandEnvironmentOn(machine: SimulatedMachine) {
   const { store, time } = machine.world;
   const { signal } = new AbortController();
   const life: E2dProcess = { machine, time: new ProcessTime(time, 1), reach: (act) => act() };

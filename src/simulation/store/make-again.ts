@@ -1,40 +1,43 @@
 import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
-import type { Leg } from '../../../machines/backup/planner/types.ts';
-import { DamagedSegment } from '../../backup/chain/broken-chain.ts';
+import type { ChangeRange } from '../../../machines/backup/planner/types.ts';
+import { DamagedSegmentError } from '../../backup/chain/broken-chain.ts';
 import { eventLine } from '../../backup/chain/event-lines.ts';
 import { RunningHash } from '../../backup/chain/running-hash.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
-import { type Keyspace, sealed } from '../etcd/keyspace.ts';
+import { type Keyspace, withHash } from '../etcd/keyspace.ts';
 import { writeName } from '../etcd/writes.ts';
 import type { StoredBody } from './stored-snapshot.ts';
 
-const unknownSeconds = 60;
+const defaultLeaseSeconds = 60;
 
 /**
  * Reads the changes of one leg of a restore plan. Throws `E2D_CHAIN_BROKEN` like the real reader.
  */
-export async function readLegChanges(
-  { snapshotId, chain, first, last }: Leg,
+export async function readChangeLogRange(
+  { snapshotId, chain, first, last }: ChangeRange,
   backup: BackupReader,
   read: (key: string) => Promise<StoredBody>,
 ): Promise<readonly StoredRevision[]> {
   const start = backup.contents.logs.get(snapshotId)?.start;
-  const marks = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
-  const wanted = chain.segments.filter((segment) => segment.last >= first && segment.first <= last);
+  const checksums = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
+  const neededSegments = chain.segments.filter(
+    (segment) => segment.last >= first && segment.first <= last,
+  );
   let hash =
-    start && wanted[0]?.first === start.revision + 1 ? RunningHash.from(start, null) : null;
-  const broken = ({ key, first: from }: Segment) =>
-    new DamagedSegment({ safe: from - 1, last: chain.last, what: `${key} cannot be used` });
-  const bodies = await Promise.all(wanted.map(({ key }) => read(key)));
-  const changes = wanted.flatMap((segment, at) => {
+    start && neededSegments[0]?.first === start.revision + 1 ? RunningHash.from(start, null) : null;
+  const damagedSegmentError = ({ key, first: from }: Segment) =>
+    new DamagedSegmentError({ safe: from - 1, last: chain.last, what: `${key} cannot be used` });
+  const bodies = await Promise.all(neededSegments.map(({ key }) => read(key)));
+  const changes = neededSegments.flatMap((segment, at) => {
     const body = bodies[at];
-    if (body?.kind !== 'segment' || body.isCut) throw broken(segment);
+    if (body?.kind !== 'segment' || body.isCut) throw damagedSegmentError(segment);
     hash ??= new RunningHash({ revision: segment.first - 1, digest: body.before });
-    if (body.before !== hash.digest) throw broken(segment);
+    if (body.before !== hash.digest) throw damagedSegmentError(segment);
     for (const { revision, events } of body.changes) {
       for (const event of events) hash.add(revision, eventLine(event));
       hash.seal();
-      if ((marks.get(revision) ?? hash.point.mark) !== hash.point.mark) throw broken(segment);
+      if ((checksums.get(revision) ?? hash.point.mark) !== hash.point.mark)
+        throw damagedSegmentError(segment);
     }
     return body.changes;
   });
@@ -42,13 +45,13 @@ export async function readLegChanges(
 }
 
 /** Replays the changes that a keyspace lacks. The keyspace may be newer than its record says. */
-export function withChanges(base: Keyspace, changes: readonly StoredRevision[]): Keyspace {
+export function applyChanges(base: Keyspace, changes: readonly StoredRevision[]): Keyspace {
   const [keys, leases] = [new Map(base.keys), new Map(base.leases)];
   for (const { id, grantedSeconds } of changes.flatMap((change) => change.leases)) {
-    leases.set(id, grantedSeconds ?? unknownSeconds);
+    leases.set(id, grantedSeconds ?? defaultLeaseSeconds);
   }
-  const lacking = changes.filter(({ revision }) => revision > base.revision);
-  for (const { revision: modRevision, events } of lacking) {
+  const missingChanges = changes.filter(({ revision }) => revision > base.revision);
+  for (const { revision: modRevision, events } of missingChanges) {
     for (const event of events) {
       const key = textOf(event.key);
       if (event.kind === 'delete') keys.delete(key);
@@ -58,9 +61,9 @@ export function withChanges(base: Keyspace, changes: readonly StoredRevision[]):
       }
     }
   }
-  const revision = lacking.at(-1)?.revision ?? base.revision;
-  const writes = [...base.writes, ...writesOf(lacking)];
-  return sealed({ ...base, revision, keys: [...keys], leases: [...leases], writes });
+  const revision = missingChanges.at(-1)?.revision ?? base.revision;
+  const writes = [...base.writes, ...writesOf(missingChanges)];
+  return withHash({ ...base, revision, keys: [...keys], leases: [...leases], writes });
 }
 
 /** Returns the writes among these changes, as `writeName` names them. */

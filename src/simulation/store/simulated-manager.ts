@@ -17,29 +17,29 @@ import type {
 import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import {
   type E2dEntry,
-  histories,
   isE2dEntry,
   type LogPosition,
+  snapshotsByLineage,
 } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { MemberStatus } from '../../../machines/facts.ts';
-import { electorateOf } from '../../../machines/quorum.ts';
+import { votersKeyOf } from '../../../machines/quorum.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
 import {
   dataKey,
   metaKey,
-  proofKey,
   recordKey,
+  restoreTestKey,
   uploadMarkerKey,
 } from '../../backup/catalogue/layout.ts';
-import { listChainFolders, removeChain } from '../../backup/chain/chain-folders.ts';
-import { ChangeKeeper, type LogOwner } from '../../backup/change-log/change-keeper.ts';
+import { listChangeLogs, removeChangeLog } from '../../backup/chain/chain-folders.ts';
+import { ContinuousBackup, type LogOwner } from '../../backup/change-log/change-keeper.ts';
 import { findLogToContinue } from '../../backup/change-log/continue-behind.ts';
-import type { BegunSnapshot } from '../../backup/change-log/log-start.ts';
-import { proofStatus } from '../../backup/snapshots/proof-status.ts';
-import { candidatesIn, readingOf } from '../../backup/snapshots/read-store.ts';
+import type { StartedSnapshot } from '../../backup/change-log/log-start.ts';
+import { restoreTestStatus } from '../../backup/snapshots/proof-status.ts';
+import { candidatesIn, toStoreReading } from '../../backup/snapshots/read-store.ts';
 import { StoreWatch } from '../../backup/snapshots/store-watch.ts';
-import { changesIn } from '../../backup/snapshots/take-into.ts';
+import { lastStoredChanges } from '../../backup/snapshots/take-into.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
@@ -51,39 +51,39 @@ import type { E2dProcess } from '../machine.ts';
 import { SimulatedSegments } from './simulated-segments.ts';
 import type { SimulatedStore } from './simulated-store.ts';
 import { StoreAccess } from './store-access.ts';
-import { folderOf, type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
+import { directoryOf, type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
 
-interface ManagerParts {
+interface ManagerOptions {
   readonly life: E2dProcess;
   readonly store: SimulatedStore;
   readonly config: SnapshotConfig;
 }
 
-interface Taking {
+interface TakeOptions {
   readonly signal: AbortSignal;
-  readonly onBegun?: (snapshot: BegunSnapshot) => void;
+  readonly onBegun?: (snapshot: StartedSnapshot) => void;
 }
 
 /** The simulated backup store as one e2d process uses it. */
 export class SimulatedSnapshotManager implements SnapshotManager {
-  readonly #life: E2dProcess;
+  readonly #process: E2dProcess;
   readonly #store: SimulatedStore;
   readonly #config: SnapshotConfig;
   readonly #access: StoreAccess;
-  readonly #changes: ChangeKeeper;
+  readonly #changes: ContinuousBackup;
 
-  constructor({ life, store, config }: ManagerParts) {
-    this.#life = life;
+  constructor({ life, store, config }: ManagerOptions) {
+    this.#process = life;
     this.#store = store;
     this.#config = config;
     this.#access = new StoreAccess(life, store);
     const parts = { clock: life.time, config, onProblem: () => undefined };
     const open = () => life.reach(async () => this.#access.view, false);
     const files = new SimulatedSegments(life, this.#access);
-    this.#changes = new ChangeKeeper({ ...parts, files, open });
+    this.#changes = new ContinuousBackup({ ...parts, files, open });
     if (!this.#access.hasChanges) return;
     const lineage = async () => life.machine.identity?.lineage ?? null;
-    const remember = async (record: SnapshotRecord) => this.#remember(record);
+    const remember = async (record: SnapshotRecord) => this.#recordLastSeen(record);
     // The watch stops with the process, like all its timers.
     new StoreWatch({ ...parts, lineage, revision: async () => null }, { open, remember }).begin();
   }
@@ -103,7 +103,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   async read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading> {
     const listing = await this.#access.list({ signal, withHeirs: true });
     const seeker = this.#access.seeker(lineages);
-    return readingOf(listing, candidatesIn(listing, { keys: [] }, seeker));
+    return toStoreReading(listing, candidatesIn(listing, { keys: [] }, seeker));
   }
 
   take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
@@ -114,7 +114,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
       : this.#take(request, { signal });
   }
 
-  async #take(request: SnapshotRequest, { signal, onBegun }: Taking): Promise<TakenSnapshot> {
+  async #take(request: SnapshotRequest, { signal, onBegun }: TakeOptions): Promise<TakenSnapshot> {
     const { endpoint, lineage } = request;
     const seen = await this.#access.list({ signal });
     const listed = storedLineageState(seen, lineage);
@@ -122,13 +122,18 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const { members: voters } = await endpoint.memberList({ signal });
     const now = { ...positionOf(before), members: voters, encryptionKeyId: null };
     const current = newestIfCurrent(listed, now);
-    if (current !== null && current.id !== request.replaces) return this.#taken('skipped', current);
+    if (current !== null && current.id !== request.replaces)
+      return this.#toTakenSnapshot('skipped', current);
     const snapshots = { ...this.#access.view, config: this.#config };
-    const continuing = { ...request, snapshots, listing: seen, clock: this.#life.time, signal };
-    const behind = request.mayContinue && (await findLogToContinue(listed, now, continuing));
-    if (behind) return { ...this.#taken('continued', behind.record), atMs: behind.atMs };
+    const continuing = { ...request, snapshots, listing: seen, clock: this.#process.time, signal };
+    const continuedLog = request.mayContinue && (await findLogToContinue(listed, now, continuing));
+    if (continuedLog)
+      return {
+        ...this.#toTakenSnapshot('continued', continuedLog.record),
+        atMs: continuedLog.atMs,
+      };
     const { abandonedId } = this.#changes;
-    const changes = await changesIn(snapshots, { ...request, seen, abandonedId, signal });
+    const changes = await lastStoredChanges(snapshots, { ...request, seen, abandonedId, signal });
     const past = { ...listed, ...changes };
     const cluster = await readClusterRecord(endpoint, { signal });
     if (cluster?.lineage !== lineage) {
@@ -141,7 +146,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const { members } = await endpoint.memberList({ signal, linearizable: false });
     const { keyspace } = (await endpoint.snapshot({ signal })) as KeyspaceStream;
     const nowMs = this.#nowMs();
-    const { random } = this.#life.machine;
+    const { random } = this.#process.machine;
     const parts = { takenAtMs: nowMs, revision: status.revision, suffix: random.hexadecimal(6) };
     const stored = { sizeBytes: sizeOf(keyspace), sha256: keyspace.sha256 };
     const record: SnapshotRecord = {
@@ -171,12 +176,12 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const start = { lineage, snapshotId: record.id, revision: record.revision };
     onBegun?.({ start, key: null, usersMark: undefined, takenAtMs });
     await this.#upload(record, keyspace, signal);
-    this.#remember(record);
-    return this.#taken('taken', record);
+    this.#recordLastSeen(record);
+    return this.#toTakenSnapshot('taken', record);
   }
 
-  #remember({ id, lineage, revision }: SnapshotRecord): void {
-    this.#life.machine.lastSeen = { id, lineage, revision };
+  #recordLastSeen({ id, lineage, revision }: SnapshotRecord): void {
+    this.#process.machine.lastSeen = { id, lineage, revision };
   }
 
   /**
@@ -190,7 +195,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const { sizeBytes } = stored;
     await create(dataKey(id), { kind: 'data', keyspace, sizeBytes, damage: null });
     const written = await this.#access.read(dataKey(id), { signal });
-    if (written.kind !== 'data' || written.damage !== null) throw corrupt(id);
+    if (written.kind !== 'data' || written.damage !== null) throw corruptSnapshotError(id);
     await create(recordKey(id), { kind: 'record', record });
     await create(metaKey(id), { kind: 'meta' });
   }
@@ -209,26 +214,26 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   async prune(lineage: string, signal: AbortSignal): Promise<PruneResult> {
     const { hasChanges, view } = this.#access;
     const { objects } = view.catalogue.store;
-    const chains = hasChanges ? await listChainFolders(objects, lineage, { signal }) : null;
+    const chains = hasChanges ? await listChangeLogs(objects, lineage, { signal }) : null;
     const { entries } = await this.#access.list({ signal });
     const [policy, chained] = [this.#config.retention, new Set(chains?.keys())];
     const plan = planRetention({ entries, lineage, policy, chained, nowMs: this.#nowMs() });
     for (const id of plan.refusal === null ? plan.unchained : []) {
-      await removeChain(objects, chains?.get(id) ?? [], { signal });
+      await removeChangeLog(objects, chains?.get(id) ?? [], { signal });
     }
-    const going = plan.verdicts.filter(({ keep }) => !keep);
-    for (const { id } of going) await this.#remove(id, lineage, signal);
+    const expired = plan.verdicts.filter(({ keep }) => !keep);
+    for (const { id } of expired) await this.#remove(id, lineage, signal);
     return {
-      atMs: this.#life.time.nowMs(),
-      kept: plan.verdicts.length - going.length,
-      removed: going.length,
+      atMs: this.#process.time.nowMs(),
+      kept: plan.verdicts.length - expired.length,
+      removed: expired.length,
       refusal: plan.refusal,
     };
   }
 
   async #remove(id: string, lineage: string, signal: AbortSignal): Promise<void> {
     const rest = [...this.#store.objects.keys()].filter(
-      (key) => folderOf(key) === id && key !== metaKey(id) && key !== uploadMarkerKey(id),
+      (key) => directoryOf(key) === id && key !== metaKey(id) && key !== uploadMarkerKey(id),
     );
     for (const key of [metaKey(id), ...rest, uploadMarkerKey(id)]) {
       await this.#access.remove(key, { lineage, signal });
@@ -236,8 +241,8 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   }
 
   async proofs(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus> {
-    const own = await this.#ownEntries(lineage, signal);
-    return proofStatus(own, this.#life.time.wallTime());
+    const ownSnapshots = await this.#ownEntries(lineage, signal);
+    return restoreTestStatus(ownSnapshots, this.#process.time.wallTime());
   }
 
   async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
@@ -245,20 +250,20 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const entry = findEntry(entries, snapshotId);
     const lineage = isE2dEntry(entry) ? entry.record.lineage : '';
     const body = await this.#access.read(dataKey(entry.id), { signal });
-    const isSound = body.kind === 'data' && body.damage === null;
+    const isIntact = body.kind === 'data' && body.damage === null;
     const nowMs = this.#nowMs();
     const proof = {
       version: 1 as const,
       provenAt: utcSeconds(nowMs),
-      outcome: isSound ? ('proven' as const) : ('failed' as const),
-      sentence: isSound ? 'It was restored.' : 'Its hash differs.',
+      outcome: isIntact ? ('proven' as const) : ('failed' as const),
+      sentence: isIntact ? 'It was restored.' : 'Its hash differs.',
       keys: null,
       revision: null,
-      rtoMs: isSound ? 1_000 : null,
+      rtoMs: isIntact ? 1_000 : null,
       etcdVersion: simulatedEtcdVersion,
     };
     await this.#access.create(
-      proofKey(entry.id, nowMs),
+      restoreTestKey(entry.id, nowMs),
       { kind: 'proof', proof },
       { lineage, signal },
     );
@@ -268,18 +273,18 @@ export class SimulatedSnapshotManager implements SnapshotManager {
 
   async #ownEntries(lineage: string, signal: AbortSignal): Promise<readonly E2dEntry[]> {
     const { entries } = await this.#access.list({ signal });
-    return histories(entries).get(lineage) ?? [];
+    return snapshotsByLineage(entries).get(lineage) ?? [];
   }
 
-  #taken(kind: TakenSnapshot['kind'], record: SnapshotRecord): TakenSnapshot {
+  #toTakenSnapshot(kind: TakenSnapshot['kind'], record: SnapshotRecord): TakenSnapshot {
     const { id, revision, raftIndex, members, stored } = record;
-    const electorate = electorateOf(members);
-    const atMs = this.#life.time.nowMs();
+    const electorate = votersKeyOf(members);
+    const atMs = this.#process.time.nowMs();
     return { kind, id, revision, raftIndex, electorate, storedBytes: stored.sizeBytes, atMs };
   }
 
   #nowMs(): number {
-    return this.#life.time.wallTime().getTime();
+    return this.#process.time.wallTime().getTime();
   }
 }
 
@@ -287,6 +292,6 @@ function positionOf({ revision, raftTerm, raftAppliedIndex }: MemberStatus): Log
   return { revision, raftTerm, raftIndex: raftAppliedIndex };
 }
 
-function corrupt(id: string): E2dError {
+function corruptSnapshotError(id: string): E2dError {
   return new E2dError(`${id} is corrupt.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
 }

@@ -5,54 +5,55 @@ import { dataKey } from '../../backup/catalogue/layout.ts';
 import {
   chooseFromListing,
   findUsableSnapshot,
-  type ListingParts,
+  type ListingDeps,
   queryForPinned,
 } from '../../backup/restore/choose-from-listing.ts';
 import type { ClusterPeer } from '../../backup/restore/living-mates.ts';
 import { RepeatedFailure } from '../../backup/restore/repeated-failure.ts';
 import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
-import { followPlan } from '../../backup/snapshots/follow-plan.ts';
+import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { ChoiceRequest, ChosenSnapshot } from '../../runtime/host.ts';
+import type { ChosenSnapshot, SnapshotChoiceRequest } from '../../runtime/host.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
-import { keyspaceOn } from '../etcd/keyspace-stream.ts';
+import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
-import { readLegChanges, withChanges } from './make-again.ts';
+import { applyChanges, readChangeLogRange } from './make-again.ts';
 import type { SimulatedStore } from './simulated-store.ts';
 import { StoreAccess } from './store-access.ts';
 
-interface RestoreParts {
+interface RestoreContext {
   readonly life: E2dProcess;
   readonly store: SimulatedStore | null;
   readonly signal: AbortSignal;
 }
 
-interface Fetched {
+interface FetchedSnapshot {
   readonly choice: ChosenSnapshot;
   readonly keyspace: Keyspace;
 }
 
 /** Chooses the snapshot to restore, as the real host does. */
-export async function choose(
-  { order, lineages, foundFit }: ChoiceRequest,
-  parts: RestoreParts,
-): Promise<Fetched> {
+export async function chooseRestoreSource(
+  { order, lineages, foundFit }: SnapshotChoiceRequest,
+  parts: RestoreContext,
+): Promise<FetchedSnapshot> {
   if (order?.kind === 'rebuild' && order.snapshotId === null) {
     const { data, state } = parts.life.machine.disk;
     if (data === null || state !== 'readable') {
       throw new E2dError("This node's data cannot be read.", { code: 'E2D_RESTORE_FAILED' });
     }
-    const keyspace = keyspaceOn(data);
+    const keyspace = keyspaceOnDisk(data);
     const { sha256, revision } = keyspace;
     const choice = { id: ownDataId(data.memberId), sha256, revision };
     return { choice: { choice, passedOver: [] }, keyspace };
   }
-  const { listing, contents } = await listed(lineages, parts);
-  const { data: own, state } = parts.life.machine.disk;
+  const { listing, contents } = await listBackupStore(lineages, parts);
+  const { data: localData, state } = parts.life.machine.disk;
   const choice = await chooseFromListing(order, {
     ...listing,
     foundFit,
-    ownRevision: own !== null && state === 'readable' ? keyspaceOn(own).revision : 0,
+    ownRevision:
+      localData !== null && state === 'readable' ? keyspaceOnDisk(localData).revision : 0,
     failure: failureOf(parts.life),
     membersIn: async () => [],
     refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, parts),
@@ -72,18 +73,18 @@ function failureOf(life: E2dProcess): RepeatedFailure {
 /** Fetches the newest snapshot that can be opened. Returns null if there is none. */
 export async function fetchAhead(
   lineages: readonly string[],
-  parts: RestoreParts,
+  parts: RestoreContext,
 ): Promise<{ readonly id: string; readonly keyspace: Keyspace } | null> {
-  const { listing, contents } = await listed(lineages, parts);
+  const { listing, contents } = await listBackupStore(lineages, parts);
   const id = await findUsableSnapshot(listing);
   return id === null ? null : { id, keyspace: contentOf(id, contents) };
 }
 
 /** Lists the backup store. `contents` collects the opened snapshots by ID. */
-async function listed(lineages: readonly string[], parts: RestoreParts) {
+async function listBackupStore(lineages: readonly string[], parts: RestoreContext) {
   const contents = new Map<string, Keyspace>();
   const backup = await openBackup(parts);
-  const listing: ListingParts = {
+  const listing: ListingDeps = {
     backup,
     seeker: accessOf(parts).seeker(lineages),
     newestSeen: null,
@@ -100,7 +101,7 @@ async function listed(lineages: readonly string[], parts: RestoreParts) {
   return { listing, contents };
 }
 
-export function openBackup(parts: RestoreParts): Promise<BackupReader> {
+export function openBackup(parts: RestoreContext): Promise<BackupReader> {
   const { view, hasChanges } = accessOf(parts);
   if (hasChanges) return BackupReader.open(view, parts);
   const objects = { ...view.catalogue.store.objects, list: async () => [] };
@@ -119,11 +120,11 @@ function contentOf(id: string, contents: ReadonlyMap<string, Keyspace>): Keyspac
 /** Fetches exactly the content that a plan names. */
 export async function fetchPlanned(
   { snapshot }: BootstrapPlan,
-  parts: RestoreParts,
+  parts: RestoreContext,
 ): Promise<Keyspace> {
   if (snapshot === undefined) throw new Error('The plan does not specify a snapshot.');
   const backup = await openBackup(parts);
-  const keyspace = await followPlan(backup, queryForPinned(snapshot, backup), (plan) =>
+  const keyspace = await runWithPlan(backup, queryForPinned(snapshot, backup), (plan) =>
     fetchContent(plan, backup, parts),
   );
   if (keyspace.sha256 === snapshot.sha256) return keyspace;
@@ -135,7 +136,7 @@ export async function fetchPlanned(
 async function fetchContent(
   { entry, legs }: RestorePlan,
   backup: BackupReader,
-  parts: RestoreParts,
+  parts: RestoreContext,
 ): Promise<Keyspace> {
   const read = (key: string) => accessOf(parts).read(key, parts);
   const body = await read(dataKey(entry.id));
@@ -143,13 +144,13 @@ async function fetchContent(
     throw new E2dError(`${entry.id} is damaged.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
   }
   if (legs.length === 0) return body.keyspace;
-  const changes = await Promise.all(legs.map((leg) => readLegChanges(leg, backup, read)));
-  return withChanges(body.keyspace, changes.flat());
+  const changes = await Promise.all(legs.map((leg) => readChangeLogRange(leg, backup, read)));
+  return applyChanges(body.keyspace, changes.flat());
 }
 
 async function refuseWhileMembersAnswer(
   members: readonly ClusterPeer[],
-  { life, signal }: RestoreParts,
+  { life, signal }: RestoreContext,
 ): Promise<void> {
   const { address, world } = life.machine;
   for (const { id, clientUrls } of members) {
@@ -163,7 +164,7 @@ async function refuseWhileMembersAnswer(
   }
 }
 
-function accessOf({ life, store }: RestoreParts): StoreAccess {
+function accessOf({ life, store }: RestoreContext): StoreAccess {
   if (store !== null) return new StoreAccess(life, store);
   throw new E2dError('No backup store is configured on this node.', { code: 'E2D_NO_STORE' });
 }

@@ -1,6 +1,6 @@
 import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
 import { eventLine } from '../../backup/chain/event-lines.ts';
-import type { ChainStart, RunningHash } from '../../backup/chain/running-hash.ts';
+import type { ChangeLogBase, RunningHash } from '../../backup/chain/running-hash.ts';
 import type { WrittenSegment } from '../../backup/chain/store-segment.ts';
 import { segmentKey } from '../../backup/chain/stored-chain.ts';
 import type { OpenFile, SegmentFiles } from '../../backup/change-log/segment-files.ts';
@@ -12,13 +12,13 @@ import { type StoredSegment, segmentBytes } from './stored-snapshot.ts';
 
 /** The segments of one e2d process. Their changes are kept as objects and never serialized. */
 export class SimulatedSegments implements SegmentFiles {
-  readonly #life: E2dProcess;
+  readonly #process: E2dProcess;
   readonly #access: StoreAccess;
   readonly #closed = new Map<string, StoredSegment>();
   #count = 0;
 
   constructor(life: E2dProcess, access: StoreAccess) {
-    this.#life = life;
+    this.#process = life;
     this.#access = access;
   }
 
@@ -26,8 +26,8 @@ export class SimulatedSegments implements SegmentFiles {
     this.#closed.clear();
   }
 
-  async begin(_: ChainStart, hash: RunningHash): Promise<OpenFile> {
-    const { disk, world } = this.#life.machine;
+  async begin(_: ChangeLogBase, hash: RunningHash): Promise<OpenFile> {
+    const { disk, world } = this.#process.machine;
     if (disk.full) throw new Error('ENOSPC: no space left on device');
     this.#count += 1;
     const path = String(this.#count);
@@ -56,11 +56,9 @@ export class SimulatedSegments implements SegmentFiles {
     const body = this.#closed.get(path);
     if (body === undefined) throw new Error(`ENOENT: ${path}.gz`);
     const { lineage } = start;
-    await this.#access
-      .create(segmentKey(start, name), body, { lineage, signal })
-      .catch((problem) => {
-        if (!(problem instanceof E2dError) || problem.code !== 'E2D_STORE_EXISTS') throw problem;
-      });
+    await this.#access.create(segmentKey(start, name), body, { lineage, signal }).catch((error) => {
+      if (!(error instanceof E2dError) || error.code !== 'E2D_STORE_EXISTS') throw error;
+    });
   }
 
   async remove(path: string): Promise<void> {

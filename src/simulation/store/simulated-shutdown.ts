@@ -6,7 +6,7 @@ import type { ObjectStore } from '../../backup/store/object-store.ts';
 import type { ShutdownHost } from '../../shutdown/shutdown-host.ts';
 import { shutdownDirectory } from '../../shutdown/shutdown-log.ts';
 import { type DataDir, lastIndex } from '../etcd/disk.ts';
-import { stateOf } from '../etcd/durability.ts';
+import { replayLog } from '../etcd/durability.ts';
 import { sizeOf } from '../etcd/keyspace.ts';
 import { keyspaceOf } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
@@ -16,7 +16,7 @@ import { StoreAccess } from './store-access.ts';
 /** The disk and the backup store of a simulated machine, as a clean shutdown uses them (S29). */
 export function simulatedShutdownHost(life: E2dProcess, store: SimulatedStore): ShutdownHost {
   const access = new StoreAccess(life, store);
-  const objects = withTexts(access, life);
+  const objects = withTextObjects(access, life);
   const view = { ...access.view, catalogue: { ...access.view.catalogue, store: { objects } } };
   const readData = () =>
     life.reach(async () => {
@@ -30,14 +30,14 @@ export function simulatedShutdownHost(life: E2dProcess, store: SimulatedStore): 
     needsSnapshotAfter: async () => false,
     async readStoppedData() {
       const data = await readData();
-      const { revision, config } = stateOf(data, 'committed');
+      const { revision, config } = replayLog(data, 'committed');
       return {
         memberId: data.memberId,
         memberIds: config.members.map(({ id }) => id),
         appliedIndex: data.commit,
         logIndex: lastIndex(data),
         revision,
-        loggedRevision: stateOf(data, 'whole').revision,
+        loggedRevision: replayLog(data, 'whole').revision,
       };
     },
     async saveStoppedData({ record: newest }, signal) {
@@ -53,7 +53,7 @@ export function simulatedShutdownHost(life: E2dProcess, store: SimulatedStore): 
 }
 
 /** Adds the objects of shutdown records, which are the only ones here that have bytes. */
-function withTexts(access: StoreAccess, { machine }: E2dProcess): ObjectStore {
+function withTextObjects(access: StoreAccess, { machine }: E2dProcess): ObjectStore {
   const { objects } = access.view.catalogue.store;
   return {
     ...objects,
@@ -77,7 +77,7 @@ function withTexts(access: StoreAccess, { machine }: E2dProcess): ObjectStore {
 }
 
 function snapshotOf(data: DataDir, newest: SnapshotRecord, { time, machine }: E2dProcess) {
-  const state = stateOf(data, 'committed');
+  const state = replayLog(data, 'committed');
   const { clusterId, commit } = data;
   const keyspace = keyspaceOf({ clusterId, machine: state, data, applied: commit });
   const { revision, sha256 } = keyspace;

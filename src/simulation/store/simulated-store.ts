@@ -1,5 +1,9 @@
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { type E2dEntry, inOrder, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import {
+  type E2dEntry,
+  isE2dEntry,
+  sortSnapshots,
+} from '../../../machines/backup/snapshot-order.ts';
 import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
 import type { StoredObject } from '../../backup/store/object-store.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -53,13 +57,13 @@ export class SimulatedStore {
    * The objects that are hidden now: those in the mount point while the share is mounted, and those
    * on the share while it is not.
    */
-  #beneath = new Map<string, StoredBody>();
-  #unmounted = 0;
+  #hiddenObjects = new Map<string, StoredBody>();
+  #unmountCount = 0;
   /** Foreign snapshots of any kind. */
   readonly #foreign: SnapshotEntry[] = [];
   readonly #options: StoreOptions;
   #entries: readonly SnapshotEntry[] | null = null;
-  #stale: readonly SnapshotEntry[] | null = null;
+  #staleEntries: readonly SnapshotEntry[] | null = null;
   #staleKeys: ReadonlySet<string> | null = null;
 
   constructor(options: StoreOptions) {
@@ -72,7 +76,7 @@ export class SimulatedStore {
 
   /** The snapshots that really exist, newest first. */
   get entries(): readonly SnapshotEntry[] {
-    this.#entries ??= inOrder([...entriesOf(this.#objects), ...this.#foreign]);
+    this.#entries ??= sortSnapshots([...entriesOf(this.#objects), ...this.#foreign]);
     return this.#entries;
   }
 
@@ -82,43 +86,46 @@ export class SimulatedStore {
    */
   freeze(): void {
     if (this.entries.length === 0) return;
-    this.#stale = this.entries;
+    this.#staleEntries = this.entries;
     this.#staleKeys = new Set(this.#objects.keys());
   }
 
   thaw(): void {
-    this.#stale = null;
+    this.#staleEntries = null;
     this.#staleKeys = null;
   }
 
   /** Unmounts the share until the returned function is called. The mount point shows instead. */
   unmount(): () => void {
-    this.#unmounted += 1;
-    if (this.#unmounted === 1) this.#swap();
+    this.#unmountCount += 1;
+    if (this.#unmountCount === 1) this.#swap();
     return () => {
-      this.#unmounted -= 1;
-      if (this.#unmounted === 0) this.#swap();
+      this.#unmountCount -= 1;
+      if (this.#unmountCount === 0) this.#swap();
     };
   }
 
   #swap(): void {
-    [this.#objects, this.#beneath] = [this.#beneath, this.#objects];
+    [this.#objects, this.#hiddenObjects] = [this.#hiddenObjects, this.#objects];
     this.changed();
   }
 
   /** All snapshots that e2d has finished and not removed, whether the share is mounted or not. */
   get snapshots(): readonly E2dEntry[] {
-    return inOrder([this.#objects, this.#beneath].flatMap(entriesOf)).filter(isE2dEntry);
+    return sortSnapshots([this.#objects, this.#hiddenObjects].flatMap(entriesOf)).filter(
+      isE2dEntry,
+    );
   }
 
   list(caller: StoreCaller): Promise<Listing> {
-    const shown = () => this.#stale?.filter((entry) => this.#isThere(entry)) ?? this.entries;
+    const visibleEntries = () =>
+      this.#staleEntries?.filter((entry) => this.#exists(entry)) ?? this.entries;
     return this.#call(caller, () => ({
       mark: null,
-      names: shown()
+      names: visibleEntries()
         .map(({ id }) => id)
         .sort(),
-      entries: shown(),
+      entries: visibleEntries(),
       problems: [],
       unknown: [],
       unfinished: [],
@@ -212,7 +219,7 @@ export class SimulatedStore {
   /** Models a new backup store URL: from now on, all machines see an empty store. */
   replaceWithEmpty(): void {
     this.#objects.clear();
-    this.#beneath.clear();
+    this.#hiddenObjects.clear();
     this.#foreign.length = 0;
     this.damagedSegments.clear();
     this.changed();
@@ -228,29 +235,29 @@ export class SimulatedStore {
     this.#entries = null;
   }
 
-  #isThere({ id }: SnapshotEntry): boolean {
+  #exists({ id }: SnapshotEntry): boolean {
     return this.entries.some((entry) => entry.id === id);
   }
 
-  async #call<T>({ random }: StoreCaller, act: () => T): Promise<T> {
+  async #call<T>({ random }: StoreCaller, operation: () => T): Promise<T> {
     const { passed } = this.#options;
     await passed(callMs + this.slowMs);
     if (this.isDown) {
       await passed(unreachableMs);
       throw new E2dError('The backup store is unreachable.', { code: 'E2D_STORE_UNREACHABLE' });
     }
-    if (this.#unmounted > 0 && this.#beneath.size > 0) {
+    if (this.#unmountCount > 0 && this.#hiddenObjects.size > 0) {
       // Every machine remembers the marker of a store that it has used, even without its disks.
       throw new E2dError('The backup store has no marker file.', { code: 'E2D_STORE_STRANGE' });
     }
     const fails = random.chance(this.failing);
-    const isLate = fails && random.chance(0.5);
-    const answer = fails && !isLate ? null : { value: act() };
-    if (fails || answer === null) {
+    const failsAfterOperation = fails && random.chance(0.5);
+    const result = fails && !failsAfterOperation ? null : { value: operation() };
+    if (fails || result === null) {
       throw new E2dError('The backup store returned HTTP 503 (slow down).', {
         code: 'E2D_STORE_FAILED',
       });
     }
-    return answer.value;
+    return result.value;
   }
 }

@@ -1,13 +1,13 @@
 import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
 import { withLaterChanges } from '../../backup/chain/chain-folders.ts';
-import type { Seeker } from '../../backup/snapshots/backup-reader.ts';
+import type { RestoreRequester } from '../../backup/snapshots/backup-reader.ts';
 import type { StoreView } from '../../backup/snapshots/open-snapshots.ts';
 import type { Bounds, ObjectStore } from '../../backup/store/object-store.ts';
 import type { E2dProcess } from '../machine.ts';
 import type { SimulatedStore, StoreCaller } from './simulated-store.ts';
 import { type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
 
-interface Writing extends Bounds {
+interface WriteOptions extends Bounds {
   /** The lineage of the cluster that e2d acts for. */
   readonly lineage: string;
 }
@@ -16,13 +16,13 @@ interface Writing extends Bounds {
 export class StoreAccess {
   /** A view for the real code, which only needs object names. No object here has bytes. */
   readonly view: StoreView;
-  readonly #life: E2dProcess;
+  readonly #process: E2dProcess;
   readonly #store: SimulatedStore;
 
   constructor(life: E2dProcess, store: SimulatedStore) {
-    this.#life = life;
+    this.#process = life;
     this.#store = store;
-    const noBytes = () => Promise.reject(new Error('The simulated store has no bytes.'));
+    const rejectByteAccess = () => Promise.reject(new Error('The simulated store has no bytes.'));
     const objects: ObjectStore = {
       place: 'the simulated backup store',
       list: (prefix, { after = '', signal }) =>
@@ -35,20 +35,23 @@ export class StoreAccess {
         await this.create(key, { kind: 'coverage' }, { lineage, signal });
         return true;
       },
-      read: noBytes,
-      replace: noBytes,
+      read: rejectByteAccess,
+      replace: rejectByteAccess,
       close: () => undefined,
     };
-    this.view = { keys: [], catalogue: { store: { objects }, list: (asked) => this.list(asked) } };
+    this.view = {
+      keys: [],
+      catalogue: { store: { objects }, list: (options) => this.list(options) },
+    };
   }
 
   /** False if continuous backup is off, so that no node looks for a change log. */
   get hasChanges(): boolean {
-    return this.#life.machine.config.snapshots?.backupDelayMs != null;
+    return this.#process.machine.config.snapshots?.backupDelayMs != null;
   }
 
-  seeker(lineages: readonly string[]): Seeker {
-    const lastSeen = this.hasChanges ? this.#life.machine.lastSeen : undefined;
+  seeker(lineages: readonly string[]): RestoreRequester {
+    const lastSeen = this.hasChanges ? this.#process.machine.lastSeen : undefined;
     return { lineages, lastSeen, etcdVersion: simulatedEtcdVersion };
   }
 
@@ -67,18 +70,18 @@ export class StoreAccess {
     return this.#call((caller) => this.#store.read(key, caller), { signal });
   }
 
-  create(key: string, body: StoredBody, writing: Writing): Promise<void> {
-    return this.#call((caller) => this.#store.create(key, body, caller), writing);
+  create(key: string, body: StoredBody, writeOptions: WriteOptions): Promise<void> {
+    return this.#call((caller) => this.#store.create(key, body, caller), writeOptions);
   }
 
-  remove(key: string, writing: Writing): Promise<void> {
-    return this.#call((caller) => this.#store.remove(key, caller), writing);
+  remove(key: string, writeOptions: WriteOptions): Promise<void> {
+    return this.#call((caller) => this.#store.remove(key, caller), writeOptions);
   }
 
-  #call<T>(call: (caller: StoreCaller) => Promise<T>, asked: Bounds & Partial<Writing>) {
-    const { lineage, signal } = asked;
+  #call<T>(call: (caller: StoreCaller) => Promise<T>, options: Bounds & Partial<WriteOptions>) {
+    const { lineage, signal } = options;
     signal.throwIfAborted();
-    const caller = { random: this.#life.machine.random, lineage: lineage ?? '' };
-    return this.#life.reach(() => call(caller), lineage !== undefined);
+    const caller = { random: this.#process.machine.random, lineage: lineage ?? '' };
+    return this.#process.reach(() => call(caller), lineage !== undefined);
   }
 }

@@ -46,28 +46,28 @@ export type Objects = ReadonlyMap<string, StoredBody>;
 
 /** Returns e2d's snapshots. Only complete directories count. */
 export function entriesOf(objects: Objects): readonly E2dEntry[] {
-  const ids = new Set([...objects.keys()].map(folderOf));
+  const ids = new Set([...objects.keys()].map(directoryOf));
   return [...ids].flatMap((id) => {
     const record = objects.get(recordKey(id));
     const data = objects.get(dataKey(id));
     if (!objects.has(metaKey(id)) || record?.kind !== 'record' || data?.kind !== 'data') return [];
-    const proof = latestProof(objects, id);
+    const proof = latestRestoreTest(objects, id);
     const { takenAt } = record.record;
     const stored = { id, takenAt, storedBytes: data.sizeBytes };
     return [{ kind: 'e2d', ...stored, record: record.record, proof }];
   });
 }
 
-export function folderOf(key: string): string {
+export function directoryOf(key: string): string {
   return key.slice(0, key.indexOf('/'));
 }
 
 /** Returns a snapshot's latest restore test. Their names sort by time. */
-function latestProof(objects: Objects, id: string): RestoreTestRecord | null {
-  const proofs = [...objects]
-    .filter(([key, { kind }]) => kind === 'proof' && folderOf(key) === id)
+function latestRestoreTest(objects: Objects, id: string): RestoreTestRecord | null {
+  const restoreTests = [...objects]
+    .filter(([key, { kind }]) => kind === 'proof' && directoryOf(key) === id)
     .sort(([a], [b]) => (a < b ? 1 : -1));
-  const [, body] = proofs[0] ?? [];
+  const [, body] = restoreTests[0] ?? [];
   return body?.kind === 'proof' ? body.proof : null;
 }
 

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
-import { nextMove } from '../../../machines/certificates/next-move.ts';
+import { nextRotationAction } from '../../../machines/certificates/next-move.ts';
 import { bundleAfter } from '../../../src/certificates/rotation/bundle.ts';
-import { reportedParts } from '../../../src/certificates/rotation/reported-parts.ts';
+import { readMemberReports } from '../../../src/certificates/rotation/reported-parts.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import {
@@ -10,7 +10,10 @@ import {
 } from '../../../src/etcd/membership/cluster-record.ts';
 import { acquireLock } from '../../../src/etcd/membership/membership-lock.ts';
 import { parsePause } from '../../../src/etcd/membership/pause.ts';
-import { checkOrder, writeOrder } from '../../../src/etcd/membership/restore-order.ts';
+import {
+  checkRestoreRequest,
+  writeRestoreRequest,
+} from '../../../src/etcd/membership/restore-order.ts';
 import { writeRestoredRecord } from '../../../src/etcd/membership/restored-record.ts';
 import { readRotationRegister } from '../../../src/etcd/pki/rotation-register.ts';
 import { signRotation } from '../../../src/etcd/pki/warrant.ts';
@@ -76,8 +79,8 @@ const restoredRecords = target('restored records', [{ ...record, lineage: 'n' }]
 const order = { planId: 'p', lineage: 'l', snapshotId: 's' };
 const orders = target('orders to go back', [order, record], async (value, random) => {
   const etcd = holding('/_e2d/restore', value);
-  if (random.chance(0.5)) return writeOrder(etcd, plan, bounds).then(() => null);
-  await checkOrder(etcd, plan, bounds);
+  if (random.chance(0.5)) return writeRestoreRequest(etcd, plan, bounds).then(() => null);
+  await checkRestoreRequest(etcd, plan, bounds);
   const { planId, lineage, snapshotId } = JSON.parse(value) as typeof order;
   const isSo = planId === 'p' && lineage === 'l' && snapshotId === 's';
   if (!isSo) throw new Error('another order was followed');
@@ -173,7 +176,7 @@ const rotations: Target = {
       },
     ];
     const view = { rotation, reports, reissued, members };
-    nextMove(rotation, reportedParts(view, new Date('2026-11-21T10:00:00Z')));
+    nextRotationAction(rotation, readMemberReports(view, new Date('2026-11-21T10:00:00Z')));
   },
 };
 

@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { memberListFromWire, statusFromWire } from '../../../src/etcd/client/decode.ts';
 import { EtcdFault, toEtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
-import { faultOfGrpcStatus } from '../../../src/etcd/client/grpc-status.ts';
+import { errorOfGrpcStatus } from '../../../src/etcd/client/grpc-status.ts';
 import { readRaftProgress } from '../../../src/etcd/client/raft-progress.ts';
 import { SnapshotDecoder } from '../../../src/etcd/client/snapshot-decoder.ts';
 import { classifyExit } from '../../../src/etcd/process/classify-exit.ts';
@@ -155,7 +155,7 @@ const trailers: Target = {
   corpus: ['5:etcdserver: member not found', '14:%E0%A4%A', '0:', '2:request timed out'],
   feed(input) {
     const [status, message] = Buffer.from(input).toString('latin1').split(':', 2);
-    faultOfGrpcStatus({
+    errorOfGrpcStatus({
       ...(status === undefined ? {} : { 'grpc-status': status }),
       ...(message === undefined ? {} : { 'grpc-message': message }),
     });

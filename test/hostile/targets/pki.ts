@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { examine, examineAuthorities } from '../../../src/pki/examine.ts';
+import { checkCaBundle, checkCertificate } from '../../../src/pki/examine.ts';
 import { expiryOf, expiryWarning } from '../../../src/pki/expiry.ts';
 import { toPem } from '../../../src/pki/pem.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
@@ -29,7 +29,7 @@ function look(pem: string): void {
   const file = { path: '/p', pem };
   const key = { path: '/k', pem: leaf.key };
   const flaws = [
-    ...examine({
+    ...checkCertificate({
       certificate: file,
       key,
       purposes: ['server', 'client'] as const,
@@ -37,7 +37,7 @@ function look(pem: string): void {
       hosts: ['a.example', '10.0.0.1'],
       authorities: { path: '/c', pem: authority.certificate },
     }),
-    ...examine({
+    ...checkCertificate({
       certificate: { path: '/l', pem: leaf.certificate },
       key: file,
       purposes: ['server'],
@@ -45,7 +45,7 @@ function look(pem: string): void {
       authorities: file,
       now,
     }),
-    ...examineAuthorities(file),
+    ...checkCaBundle(file),
   ];
   for (const { sentence } of flaws) {
     if (sentence.length > 4000) throw new Error(`a sentence of ${sentence.length} characters`);

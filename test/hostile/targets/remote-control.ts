@@ -6,7 +6,7 @@ import { Duplex } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { type RemoteControl, serveRemoteControl } from '../../../src/control/remote-server.ts';
-import type { Asked } from '../../../src/control/requests.ts';
+import type { RequestRecord } from '../../../src/control/requests.ts';
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import type { Target } from '../fuzz.ts';
@@ -50,11 +50,16 @@ let made: ReturnType<typeof people> | null = null;
 /** A remote control server, with everything that it logs about its clients. */
 class Served {
   readonly told: string[] = [];
-  readonly orders: Asked[] = [];
+  readonly orders: RequestRecord[] = [];
   readonly #folder: string;
   readonly #server: RemoteControl;
 
-  private constructor(folder: string, server: RemoteControl, told: string[], orders: Asked[]) {
+  private constructor(
+    folder: string,
+    server: RemoteControl,
+    told: string[],
+    orders: RequestRecord[],
+  ) {
     [this.#folder, this.#server, this.told, this.orders] = [folder, server, told, orders];
   }
 
@@ -67,7 +72,7 @@ class Served {
     await writeFile(files.certFile, made.server.certificate);
     await writeFile(files.keyFile, made.server.key);
     const told: string[] = [];
-    const orders: Asked[] = [];
+    const orders: RequestRecord[] = [];
     const server = await serveRemoteControl({
       host,
       port: 0,
@@ -77,7 +82,7 @@ class Served {
         methods: { status: () => 'known', inspect: ({ since }) => since ?? null, restore: () => 1 },
         onAsked: (asked) => orders.push(asked),
       },
-      onTurnedAway: (sentence) => told.push(sentence),
+      onRejected: (sentence) => told.push(sentence),
       onTrouble: (sentence) => told.push(sentence),
     });
     return new Served(folder, server, told, orders);

@@ -25,7 +25,7 @@ beforeAll(async () => {
     port: 0,
     files: { caCertFile: ca, certFile: server.cert, keyFile: server.key },
     service: { methods: { status: () => degraded } },
-    onTurnedAway: () => undefined,
+    onRejected: () => undefined,
     onTrouble: () => undefined,
   });
 });

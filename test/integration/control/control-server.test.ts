@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ControlServer, serveControl } from '../../../src/control/control-server.ts';
-import type { Asked } from '../../../src/control/requests.ts';
+import type { RequestRecord } from '../../../src/control/requests.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 let folder: string;
 let socketPath: string;
 let server: ControlServer;
 let token: string;
-const asked: Asked[] = [];
+const asked: RequestRecord[] = [];
 
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));

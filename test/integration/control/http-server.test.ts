@@ -12,7 +12,7 @@ import { Catalogue } from '../../../src/backup/catalogue/read-catalogue.ts';
 import type { OpenSnapshots } from '../../../src/backup/snapshots/open-snapshots.ts';
 import type { Log } from '../../../src/log/create-log.ts';
 import { serveHttp } from '../../../src/node/http-server.ts';
-import { keepOpen } from '../../../src/node/keep-open.ts';
+import { openWithRetry } from '../../../src/node/keep-open.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { MemoryStore } from '../../support/memory-store.ts';
@@ -209,7 +209,7 @@ test('a node starts although its port is in use, and listens once the port is fr
   const { port } = other.address() as { port: number };
   const looks: (() => void)[] = [];
   const warnings: string[] = [];
-  const server = await keepOpen(
+  const server = await openWithRetry(
     () =>
       serveHttp(
         { host: '127.0.0.1', port },

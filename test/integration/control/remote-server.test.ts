@@ -10,7 +10,7 @@ import {
   type RemoteControlOptions,
   serveRemoteControl,
 } from '../../../src/control/remote-server.ts';
-import type { Asked } from '../../../src/control/requests.ts';
+import type { RequestRecord } from '../../../src/control/requests.ts';
 import {
   CertificateAuthority,
   type KeyPair,
@@ -27,7 +27,7 @@ const operator = person('olga', ['e2d:operators']);
 let folder: string;
 let files: RemoteControlOptions['files'];
 let server: RemoteControl | null = null;
-const asked: Asked[] = [];
+const asked: RequestRecord[] = [];
 const turnedAway: string[] = [];
 const troubles: string[] = [];
 
@@ -74,7 +74,7 @@ async function start(more: Partial<RemoteControlOptions> = {}): Promise<number> 
       methods: { status: () => 'well', inspect: () => 'all of it', restore: () => 'done' },
       onAsked: (one) => asked.push(one),
     },
-    onTurnedAway: (sentence) => turnedAway.push(sentence),
+    onRejected: (sentence) => turnedAway.push(sentence),
     onTrouble: (sentence) => troubles.push(sentence),
     ...more,
   });
@@ -289,7 +289,7 @@ describe('the remote admin API', () => {
       host,
       port,
       service: { methods: {} },
-      onTurnedAway: () => undefined,
+      onRejected: () => undefined,
       onTrouble: () => undefined,
     };
     await expect(serveRemoteControl({ ...more, files })).rejects.toMatchObject({

@@ -1,6 +1,6 @@
 import { Etcd3 } from 'etcd3';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openOn } from '../../../src/e2db/database.ts';
+import { openWithStore } from '../../../src/e2db/database.ts';
 import { E2dbError } from '../../../src/e2db/errors.ts';
 import type { Request } from '../../../src/e2db/etcd.ts';
 import { integer, serial, table, text } from '../../../src/e2db/index.ts';
@@ -19,7 +19,7 @@ async function openPeople(
   tamper: Tamper = (_, next) => next(),
   patienceMs = 10_000,
 ) {
-  const db = await openOn(tampered(url(), tamper), { namespace: space, tables, patienceMs });
+  const db = await openWithStore(tampered(url(), tamper), { namespace: space, tables, patienceMs });
   onTestFinished(() => db.close());
   return db;
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openOn } from '../../../src/e2db/database.ts';
+import { openWithStore } from '../../../src/e2db/database.ts';
 import {
   above,
   atMost,
@@ -170,7 +170,7 @@ async function work(space: string, transactions: readonly (readonly Step[])[]): 
     return answer;
   });
   const log = table({ id: text().primary() });
-  const db = await openOn(store, { namespace: space, tables: { items, log } });
+  const db = await openWithStore(store, { namespace: space, tables: { items, log } });
   const history: Done[] = [];
   for (const steps of transactions) {
     let seen: string[] = [];

@@ -1,6 +1,6 @@
 import { Etcd3 } from 'etcd3';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openOn } from '../../../src/e2db/database.ts';
+import { openWithStore } from '../../../src/e2db/database.ts';
 import { E2dbError } from '../../../src/e2db/errors.ts';
 import { integer, open, serial, type Tables, table, text } from '../../../src/e2db/index.ts';
 import { expectWhole, tampered } from '../../support/e2db-audit.ts';
@@ -102,7 +102,7 @@ describe('a table with a new schema version', () => {
       });
       const dying = { ...store, revokeLease: () => Promise.reject(died) };
       const options = { namespace: space, tables: { people: second } };
-      const end = await openOn(dying, options).then(
+      const end = await openWithStore(dying, options).then(
         (db) => db.close(),
         (problem) => problem,
       );
@@ -139,7 +139,7 @@ describe('a table with a new schema version', () => {
       if (isHeld) await new Promise<void>((done) => held.push(done));
       return next();
     });
-    const old = await openOn(store, { namespace: space, tables: { people } });
+    const old = await openWithStore(store, { namespace: space, tables: { people } });
     onTestFinished(() => old.close());
     await old.people.insert({ name: 'Ada' });
     isHeld = true;

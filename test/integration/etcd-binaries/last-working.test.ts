@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { NodeConfig } from '../../../src/config/node-config.ts';
 import { KeptCopies } from '../../../src/etcd/binaries/kept-copies.ts';
-import { ChosenEtcd } from '../../../src/member/chosen-etcd.ts';
+import { EtcdSelector } from '../../../src/member/chosen-etcd.ts';
 import { checkPlan } from '../../../src/rolling-restart/preflight/node-preflight.ts';
 import { temporaryFolder, writeFakeEtcd } from './fake-etcd.ts';
 
@@ -16,7 +16,8 @@ async function launchedIn(stateDir: string) {
   await mkdir(join(dataDir, 'member'), { recursive: true });
   const etcd = { binDir, cacheDir, version: null, extraArgs: [], passEnv: [] };
   const config = { stateDir, dataDir, etcd, tls: null } as unknown as NodeConfig;
-  const newDaemon = () => new ChosenEtcd(config, { info: () => undefined, warn: () => undefined });
+  const newDaemon = () =>
+    new EtcdSelector(config, { info: () => undefined, warn: () => undefined });
   const chosen = newDaemon();
   const watching = new AbortController();
   onTestFinished(() => watching.abort());

@@ -6,7 +6,7 @@ import type { NodeConfig } from '../../../src/config/node-config.ts';
 import { manifestFile } from '../../../src/etcd/binaries/cache.ts';
 import { writeLastEtcd } from '../../../src/etcd/data-dir/last-etcd.ts';
 import type { Log } from '../../../src/log/create-log.ts';
-import { ChosenEtcd } from '../../../src/member/chosen-etcd.ts';
+import { EtcdSelector } from '../../../src/member/chosen-etcd.ts';
 import { writeFakeEtcd } from './fake-etcd.ts';
 
 /** A node with etcd 3.5.30 in its cache, on a machine that cannot install anything. */
@@ -26,7 +26,7 @@ async function nodeOffline({ path = '', version = null as string | null }) {
   await writeLastEtcd(stateDir, '3.5.30');
   const etcd = { binDir: null, cacheDir, version };
   const log = { info: () => undefined, warn: () => undefined } as unknown as Log;
-  const chosen = new ChosenEtcd({ stateDir, dataDir, etcd, tls: null } as NodeConfig, log);
+  const chosen = new EtcdSelector({ stateDir, dataDir, etcd, tls: null } as NodeConfig, log);
   return { chosen, cacheDir };
 }
 

@@ -6,7 +6,7 @@ import { Etcd3 } from 'etcd3';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import type { CallOptions, EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { faultOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import {
   type EtcdCluster,
@@ -46,7 +46,8 @@ async function msUntilAnswer(endpoint: EtcdEndpoint, options: CallOptions): Prom
   let waitedMs = 0;
   const answers = () =>
     endpoint.status(options).catch((problem) => {
-      waitedMs += everyMs + (faultOf(problem).code === 'deadline' ? (options.timeoutMs ?? 0) : 0);
+      waitedMs +=
+        everyMs + (plainErrorOf(problem).code === 'deadline' ? (options.timeoutMs ?? 0) : 0);
       throw problem;
     });
   await waitUntil(answers, { what: 'it answers', withinMs: 20_000, everyMs });
@@ -217,7 +218,7 @@ describe('a cluster that loses members', () => {
       await endpoint.status();
       await member.pause();
       const ending = new AbortController();
-      const givenUp = endpoint.linearizableRead({ signal: ending.signal }).catch(faultOf);
+      const givenUp = endpoint.linearizableRead({ signal: ending.signal }).catch(plainErrorOf);
       await pause(5);
       ending.abort();
       const asked: Promise<unknown>[] = [];
@@ -331,7 +332,7 @@ test('closing an endpoint aborts its pending calls', async () => {
     await cluster.member(0).pause();
     const call = endpoint.status({ timeoutMs: 20_000 }).then(
       () => 'answered',
-      (problem) => faultOf(problem).code,
+      (problem) => plainErrorOf(problem).code,
     );
     endpoint.close();
     expect(await call).toBe('aborted');

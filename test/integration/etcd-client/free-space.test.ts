@@ -9,7 +9,10 @@ import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { changeMembership } from '../../../src/etcd/membership/change-membership.ts';
 import { writeClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
 import type { MembershipDeps } from '../../../src/etcd/membership/locked-work.ts';
-import { checkOrder, writeOrder } from '../../../src/etcd/membership/restore-order.ts';
+import {
+  checkRestoreRequest,
+  writeRestoreRequest,
+} from '../../../src/etcd/membership/restore-order.ts';
 import { blockerToCopy } from '../../../src/etcd/membership/shut-out.ts';
 import { peer, policy } from '../../support/builders.ts';
 import {
@@ -115,12 +118,16 @@ describe('a full database', () => {
     const snapshot = { id: 's1', sha256: '1'.repeat(64), revision: 9, replaces: 'l1' };
     const plan: BootstrapPlan = { id: 'p1', coordinator: 'n1', members, snapshot };
     const later = { ...plan, id: 'p2' };
-    await writeOrder(endpoint, plan);
-    await expect(checkOrder(endpoint, plan)).resolves.toBeUndefined();
-    await expect(checkOrder(endpoint, later)).rejects.toThrow(/no matching restore request/);
-    await writeOrder(endpoint, later);
-    await expect(checkOrder(endpoint, later)).resolves.toBeUndefined();
-    await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no matching restore request/);
+    await writeRestoreRequest(endpoint, plan);
+    await expect(checkRestoreRequest(endpoint, plan)).resolves.toBeUndefined();
+    await expect(checkRestoreRequest(endpoint, later)).rejects.toThrow(
+      /no matching restore request/,
+    );
+    await writeRestoreRequest(endpoint, later);
+    await expect(checkRestoreRequest(endpoint, later)).resolves.toBeUndefined();
+    await expect(checkRestoreRequest(endpoint, plan)).rejects.toThrow(
+      /no matching restore request/,
+    );
   });
 
   test('accepts writes again once its keys are deleted', async () => {

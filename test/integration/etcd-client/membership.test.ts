@@ -10,7 +10,7 @@ import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { changeMembership, replaceMember } from '../../../src/etcd/membership/change-membership.ts';
 import {
   readClusterRecord,
-  renewClusterRecord,
+  repairClusterRecord,
   writeClusterRecord,
 } from '../../../src/etcd/membership/cluster-record.ts';
 import { changeKey, lockKey, pauseKey, removalKey } from '../../../src/etcd/membership/keys.ts';
@@ -182,15 +182,15 @@ describe('S23: for known bugs of this etcd version, e2d', () => {
     const peerUrl = 'http://127.0.0.1:3';
     const change = { kind: 'move', memberId, peerUrl, isUnheard: false } as const;
     const outcome = await changeMembership(change, depsOf({ requiredSize: 5 }));
-    const isHeldBack = await isKnown('learner');
+    const isRefusedOrFailed = await isKnown('learner');
     expect(outcome).toMatchObject(
-      isHeldBack ? { kind: 'refused', refusal: { rule: 'S23' } } : { kind: 'done' },
+      isRefusedOrFailed ? { kind: 'refused', refusal: { rule: 'S23' } } : { kind: 'done' },
     );
     const learnerNow = async () =>
       (await endpoint.memberList()).members.find(({ id }) => id === memberId)?.learner;
     expect(await learnerNow()).toBe(true);
     await endpoint.setPeerUrls(memberId, [peerUrl]);
-    expect(await learnerNow()).toBe(!isHeldBack);
+    expect(await learnerNow()).toBe(!isRefusedOrFailed);
   });
 });
 
@@ -369,7 +369,7 @@ describe('growing from one member', () => {
     const { endpoint } = depsOf();
     const record = { lineage: 'l-1', requiredSize: 3 };
     const renew = (through = endpoint) =>
-      renewClusterRecord(through, record, ({ lineage }) => lineage !== 'l-1');
+      repairClusterRecord(through, record, ({ lineage }) => lineage !== 'l-1');
     expect(await renew()).toEqual(record);
     expect(await renew()).toBeNull();
     for (const other of ['{"lineage":"somebody-else"}', '{"lineage":"l-9","requiredSize":1}']) {

@@ -18,7 +18,7 @@ import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { writeClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
 import { probeMembers$ } from '../../../src/etcd/probes/probe-members.ts';
 import { probeOwn$ } from '../../../src/etcd/probes/probe-own.ts';
-import { surveyCluster$, surveyOnce$ } from '../../../src/etcd/probes/survey-cluster.ts';
+import { probeClusters$, probeClustersOnce$ } from '../../../src/etcd/probes/survey-cluster.ts';
 import { identity } from '../../support/builders.ts';
 import {
   type EtcdCluster,
@@ -138,9 +138,9 @@ describe('probing three members', () => {
       what: 'the resumed member answers',
       withinMs: 30_000,
     });
-    const survey$ = surveyOnce$({ endpoints, seeker }, longDeadline.timeoutMs);
+    const survey$ = probeClustersOnce$({ endpoints, seeker }, longDeadline.timeoutMs);
     const options = { targets$, pauseMs: 60_000, scheduler: asyncScheduler, survey$ };
-    const answers$ = surveyCluster$(options).pipe(share());
+    const answers$ = probeClusters$(options).pipe(share());
     const kinds = firstValueFrom(answers$.pipe(map(({ kind }) => kind)));
     const answered = firstThat(answers$, ({ kind }) => kind === 'answers');
     expect(await kinds).toBe('silent');
@@ -153,7 +153,7 @@ describe('probing three members', () => {
   test('a cluster probe of a minority gets no answer', async () => {
     await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
     const answer = await firstValueFrom(
-      surveyOnce$({ endpoints, seeker }, 500)(targets(...cluster.clientUrls)),
+      probeClustersOnce$({ endpoints, seeker }, 500)(targets(...cluster.clientUrls)),
     );
     expect(answer).toEqual({ kind: 'silent' });
   });

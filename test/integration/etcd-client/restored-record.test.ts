@@ -7,12 +7,15 @@ import { readClusterRecord } from '../../../src/etcd/membership/cluster-record.t
 import {
   clusterRecordKey,
   lockKey,
-  ordersKey,
-  restoreOrderKey,
+  requestsKey,
+  restoreRequestKey,
   snapshotMarkerKey,
 } from '../../../src/etcd/membership/keys.ts';
-import { readOrders } from '../../../src/etcd/membership/member-orders.ts';
-import { checkOrder, writeOrder } from '../../../src/etcd/membership/restore-order.ts';
+import { readClusterRequests } from '../../../src/etcd/membership/member-orders.ts';
+import {
+  checkRestoreRequest,
+  writeRestoreRequest,
+} from '../../../src/etcd/membership/restore-order.ts';
 import { writeRestoredRecord } from '../../../src/etcd/membership/restored-record.ts';
 import { type EtcdCluster, longDeadline, startEtcdCluster } from '../../support/etcd-launcher.ts';
 
@@ -20,7 +23,7 @@ const restored = { id: 's1', sha256: '1'.repeat(64), revision: 9 };
 const record = { lineage: 'l2', requiredSize: 3 };
 const parent = { lineage: 'l1', snapshotId: 's1', revision: 9 };
 const outside = ['/_e2', '/_e2c~', '/_e2e', '/_e', 'a', '/app/_e2d'];
-const volatile = ['/_e2d', '/_e2d/x', '/_e2dz', '/_e2d/clustera', lockKey, restoreOrderKey];
+const volatile = ['/_e2d', '/_e2d/x', '/_e2dz', '/_e2d/clustera', lockKey, restoreRequestKey];
 
 let cluster: EtcdCluster;
 let endpoints: EndpointPool;
@@ -110,12 +113,12 @@ describe('the record of a restored cluster (S5)', () => {
     const wantedSettings = { flags: { 'max-txn-ops': '5' } };
     await putOldRecord({ lineage: 'l1', requiredSize: 1, wantedSize: 3, settings, wantedSettings });
     const order = { by: 'ann@db1', at: '2026-01-01T00:00:00Z', what: 'from 1 to 3 members' };
-    await endpoint.put(ordersKey, JSON.stringify([{ ...order, outcome: 'under way' }]));
+    await endpoint.put(requestsKey, JSON.stringify([{ ...order, outcome: 'under way' }]));
     const written = await writeRestoredRecord(endpoint, { record, restored });
     // The etcd version may have changed. An etcd that rejects these flags continues without them.
     expect(written).toMatchObject({ wantedSettings: { flags: settings.flags } });
     expect(written).not.toHaveProperty('settings');
-    const { orders } = await readOrders(endpoint, { timeoutMs: 1_000 });
+    const { orders } = await readClusterRequests(endpoint, { timeoutMs: 1_000 });
     expect(orders).toEqual([{ ...order, outcome: 'forgotten' }]);
   });
 
@@ -144,8 +147,8 @@ describe('a rollback request (S2)', () => {
   beforeEach(() => putOldRecord());
 
   test('is visible to other nodes once it is stored in etcd', async () => {
-    await writeOrder(endpoint, plan);
-    await expect(checkOrder(endpoint, plan)).resolves.toBeUndefined();
+    await writeRestoreRequest(endpoint, plan);
+    await expect(checkRestoreRequest(endpoint, plan)).resolves.toBeUndefined();
   });
 
   test.each<[string, BootstrapPlan]>([
@@ -153,23 +156,29 @@ describe('a rollback request (S2)', () => {
     ['another snapshot', { ...plan, snapshot: { ...restored, id: 's2', replaces: 'l1' } }],
     ['another lineage', { ...plan, snapshot: { ...restored, replaces: 'l2' } }],
   ])('does not match %s', async (_, other) => {
-    await writeOrder(endpoint, plan);
-    await expect(checkOrder(endpoint, other)).rejects.toThrow(/no matching restore request/);
+    await writeRestoreRequest(endpoint, plan);
+    await expect(checkRestoreRequest(endpoint, other)).rejects.toThrow(
+      /no matching restore request/,
+    );
   });
 
   test('must be stored in etcd, because gossip alone is not enough', async () => {
-    await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no matching restore request/);
-    await endpoint.put(restoreOrderKey, 'not even JSON');
-    await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no matching restore request/);
+    await expect(checkRestoreRequest(endpoint, plan)).rejects.toThrow(
+      /no matching restore request/,
+    );
+    await endpoint.put(restoreRequestKey, 'not even JSON');
+    await expect(checkRestoreRequest(endpoint, plan)).rejects.toThrow(
+      /no matching restore request/,
+    );
   });
 
   test('is not written into a cluster of another lineage', async () => {
     await putOldRecord({ lineage: 'l9', requiredSize: 3 });
     await endpoint.transact({
       conditions: [],
-      success: [{ kind: 'delete', key: restoreOrderKey }],
+      success: [{ kind: 'delete', key: restoreRequestKey }],
     });
-    await expect(writeOrder(endpoint, plan)).rejects.toThrow(/l9/);
-    expect(await valueAt(restoreOrderKey)).toBeNull();
+    await expect(writeRestoreRequest(endpoint, plan)).rejects.toThrow(/l9/);
+    expect(await valueAt(restoreRequestKey)).toBeNull();
   });
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ConnectionOptions, EndpointTls } from '../../../src/etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
-import { faultOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
 import {
   type EtcdCluster,
   emptyEtcdCluster,
@@ -40,7 +40,7 @@ async function answerOver(url: string, options: ConnectionOptions): Promise<stri
     .linearizableRead()
     .then(
       () => 'ok',
-      (problem) => faultOf(problem).code,
+      (problem) => plainErrorOf(problem).code,
     )
     .finally(() => endpoint.close());
 }

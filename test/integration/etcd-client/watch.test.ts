@@ -2,7 +2,7 @@ import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import type { WatchAnswer, WatchedEvent } from '../../../src/etcd/client/watch-messages.ts';
+import type { WatchedEvent, WatchResponse } from '../../../src/etcd/client/watch-messages.ts';
 import { type EtcdCluster, longDeadline, startEtcdCluster } from '../../support/etcd-launcher.ts';
 
 let cluster: EtcdCluster;
@@ -22,9 +22,9 @@ afterAll(async () => {
 });
 
 /** Reads watch responses up to the member's revision at the time of the call. */
-async function watchedFrom(from: number): Promise<readonly WatchAnswer[]> {
+async function watchedFrom(from: number): Promise<readonly WatchResponse[]> {
   const { revision: last } = await endpoint.status();
-  const answers: WatchAnswer[] = [];
+  const answers: WatchResponse[] = [];
   const ending = new AbortController();
   const call = { from, signal: ending.signal };
   for await (const answer of await endpoint.watch(call)) {

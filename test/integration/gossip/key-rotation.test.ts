@@ -150,6 +150,6 @@ describe('the gossip keys of three nodes', () => {
       expect(fromFirst({ subject })).toBe(true);
       expect(message).toContain('uses a different gossip key');
     }
-    expect(second.gossip.standingProblems()).not.toEqual([]);
+    expect(second.gossip.activeProblems()).not.toEqual([]);
   });
 });

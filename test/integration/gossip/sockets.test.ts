@@ -194,10 +194,10 @@ describe.each([
     const second = await begin('x2', 'x', [first.address]);
     await waitForAlive([first, second], 2);
     await waitForAlive(strangers.slice(0, 2), 2);
-    const isTold = () => first.gossip.standingProblems().some(({ code }) => code === 'otherPool');
+    const isTold = () => first.gossip.activeProblems().some(({ code }) => code === 'otherPool');
     await waitUntil(isTold, { what: 'x1 has rejected a foreign node', withinMs: 5000, everyMs: 5 });
     for (const { gossip } of strangers) {
-      await expect.poll(() => gossip.silentAddresses()).toContain(first.address);
+      await expect.poll(() => gossip.unresponsiveAddresses()).toContain(first.address);
     }
     const before = first.tap.received;
     const packets = strangers.flatMap(({ tap, bind }) => tap.sent.map((one) => ({ ...one, bind })));

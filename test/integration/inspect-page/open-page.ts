@@ -1,6 +1,6 @@
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { type Inspection, serveInspection } from '../../../src/cli/inspect/web.ts';
-import type { AskReport } from '../../../src/inspect-page/live-reports.ts';
+import type { FetchReport } from '../../../src/inspect-page/live-reports.ts';
 import { provideChromium } from '../../support/chromium.ts';
 
 /** Launches one browser for all tests of a file. */
@@ -31,7 +31,7 @@ export interface Served {
 }
 
 export async function serve(
-  ask: AskReport,
+  ask: FetchReport,
   port = 0,
   sources: Pick<Inspection, 'askCertificates' | 'readRanges'> = {},
 ): Promise<Served> {

@@ -7,7 +7,7 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { askNode } from '../../../src/cli/client/control-client.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { type ControlServer, serveControl } from '../../../src/control/control-server.ts';
-import type { AskReport } from '../../../src/inspect-page/live-reports.ts';
+import type { FetchReport } from '../../../src/inspect-page/live-reports.ts';
 import { type Journal, openJournal } from '../../../src/journal/journal.ts';
 import { ownChartHash } from '../../../src/node/chart-hash.ts';
 import { Inspection } from '../../../src/node/reports/inspect.ts';
@@ -59,13 +59,13 @@ export class ScriptedNode {
     return this.#journal.report().file ?? '';
   }
 
-  readonly ask: AskReport = async ({ since, ...options }) => {
+  readonly ask: FetchReport = async ({ since, ...options }) => {
     const request = { method: 'inspect', ...(since === undefined ? {} : { since }) };
     const answer = await askNode(join(this.folder, 'e2d.sock'), request, {
       timeoutMs: 2000,
       ...options,
     });
-    return answer as Awaited<ReturnType<AskReport>>;
+    return answer as Awaited<ReturnType<FetchReport>>;
   };
 
   /** Starts serving the control socket. */

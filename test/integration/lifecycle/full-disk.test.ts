@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { readMark, writeMark } from '../../../src/disk/machine-mark.ts';
+import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-mark.ts';
 import { TestCluster } from '../../support/cluster.ts';
 
 const rootTest = process.getuid?.() === 0 ? test : test.skip;
@@ -68,12 +68,12 @@ test.skipIf(process.getuid?.() !== 0)(
     });
     const place = { dataDir: '/nowhere/data', env: { STATE_DIRECTORY: folder } };
     const reached = (index: number) => ({ reach: { memberId: '3', clusterId: '5', index } });
-    await writeMark(place, reached(100_000));
+    await writeMachineMarker(place, reached(100_000));
     expect(() => writeFileSync(join(folder, 'ballast'), Buffer.alloc(65_536))).toThrow(/ENOSPC/);
-    await writeMark(place, reached(9));
-    expect((await readMark(place))?.reach?.index).toBe(9);
-    await writeMark(place, reached(123_456));
-    expect((await readMark(place))?.reach?.index).toBe(123_456);
+    await writeMachineMarker(place, reached(9));
+    expect((await readMachineMarker(place))?.reach?.index).toBe(9);
+    await writeMachineMarker(place, reached(123_456));
+    expect((await readMachineMarker(place))?.reach?.index).toBe(123_456);
   },
 );
 
@@ -93,8 +93,10 @@ test.skipIf(process.getuid?.() !== 0)(
       env: { STATE_DIRECTORY: disk, XDG_STATE_HOME: deputy },
     };
     const reached = async (index: number) => {
-      const path = await writeMark(place, { reach: { memberId: '3', clusterId: '5', index } });
-      expect((await readMark(place))?.reach?.index).toBe(index);
+      const path = await writeMachineMarker(place, {
+        reach: { memberId: '3', clusterId: '5', index },
+      });
+      expect((await readMachineMarker(place))?.reach?.index).toBe(index);
       return path;
     };
     const ballast = join(disk, 'ballast');

@@ -1,7 +1,11 @@
 import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { makeSnapshotId, markOf, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import {
+  makeSnapshotId,
+  snapshotIdSuffix,
+  utcSeconds,
+} from '../../../machines/backup/snapshot-id.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNothingLost } from '../../support/cluster-assertions.ts';
@@ -47,7 +51,7 @@ test('S6: a snapshot dated in the future does not cause others to be pruned', as
   const [first] = recent.slice(-1);
   if (first === undefined) throw new Error('the store has no snapshot');
   const takenAtMs = Date.parse(first.takenAt) + 400 * 24 * 3_600_000;
-  const id = makeSnapshotId({ ...first, takenAtMs, suffix: markOf(first.id) });
+  const id = makeSnapshotId({ ...first, takenAtMs, suffix: snapshotIdSuffix(first.id) });
   const copy = join(cluster.folder, id);
   cpSync(join(store.folder, first.id), copy, { recursive: true });
   const record = { ...first, id, takenAt: utcSeconds(takenAtMs) };

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { readClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
 import { clusterRecordKey } from '../../../src/etcd/membership/keys.ts';
-import { orderSize } from '../../../src/etcd/membership/member-orders.ts';
+import { requestResize } from '../../../src/etcd/membership/member-orders.ts';
 import { announceNode } from '../../support/announced-node.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -75,7 +75,7 @@ describe('three nodes that share their gossip with another cluster', () => {
       const etcd = pool.at(`http://${cluster.node(0).endpoint}`);
       const old = { ...(await readClusterRecord(etcd)), wantedSize: 1 };
       const isOver = async () => (await readClusterRecord(etcd))?.wantedSize === undefined;
-      await orderSize(etcd, { by: 'ann@db1', size: 3, at: new Date() }, {});
+      await requestResize(etcd, { by: 'ann@db1', size: 3, at: new Date() }, {});
       await waitUntil(isOver, { what: 'the latest request is completed', withinMs: 30_000 });
       await etcd.put(clusterRecordKey, JSON.stringify(old));
       await waitUntil(isOver, { what: 'the old request is overwritten', withinMs: 30_000 });

@@ -2,7 +2,7 @@ import { chmod, cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { admitToCache, withWorkDir } from '../../../src/etcd/binaries/admit.ts';
+import { installToCache, withWorkDir } from '../../../src/etcd/binaries/admit.ts';
 import type { EtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { readBinaryVersion } from '../../../src/etcd/binaries/probe-binaries.ts';
 import { TestCluster } from '../../support/cluster.ts';
@@ -27,7 +27,7 @@ async function admit(version: EtcdVersion, real: string, end: string): Promise<v
     const script = `#!/bin/sh\n[ "$1" = --version ] && echo "etcd Version: ${version}" && exit\n${end}\n`;
     await writeFile(join(dir, 'etcd'), script);
     await chmod(join(dir, 'etcd'), 0o755);
-    await admitToCache({ cacheDir, dir, version, source: 'test', signal });
+    await installToCache({ cacheDir, dir, version, source: 'test', signal });
   });
 }
 

@@ -2,7 +2,7 @@ import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { admitToCache, withWorkDir } from '../../../src/etcd/binaries/admit.ts';
+import { installToCache, withWorkDir } from '../../../src/etcd/binaries/admit.ts';
 import { parseEtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
@@ -213,7 +213,7 @@ exec ${cacheDir}/${version}/etcd "$@"
     await cp(join(cacheDir, version), dir, { recursive: true });
     await writeFile(join(dir, 'etcd'), script);
     const signal = AbortSignal.timeout(60_000);
-    await admitToCache({ cacheDir: cache, dir, version, source: 'test', signal });
+    await installToCache({ cacheDir: cache, dir, version, source: 'test', signal });
   });
   return cache;
 }

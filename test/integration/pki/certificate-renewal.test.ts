@@ -8,7 +8,7 @@ import {
   renewCertificates,
   renewExpired,
 } from '../../../src/certificates/renewal.ts';
-import { digestOf, readAuthorities } from '../../../src/certificates/trusted-authorities.ts';
+import { digestOf, readTrustedCas } from '../../../src/certificates/trusted-authorities.ts';
 import type { TlsFiles } from '../../../src/config/node-config.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
@@ -140,7 +140,7 @@ test('the digest of the trusted CAs ignores their order, and changes when one is
   const { files, file, caCertFile } = await node();
   const own = await readFile(caCertFile, 'utf8');
   const other = new CertificateAuthority('other').certificate;
-  const digest = async () => digestOf(await readAuthorities(files));
+  const digest = async () => digestOf(await readTrustedCas(files));
   const first = await digest();
   await file('ca.crt', `${own}${other}`);
   const both = await digest();

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { CertificateWatch } from '../../../src/certificates/watch.ts';
 import type { TlsFiles } from '../../../src/config/node-config.ts';
-import { inSeconds } from '../../../src/pki/expiry.ts';
+import { formatUtcSeconds } from '../../../src/pki/expiry.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -122,7 +122,7 @@ describe('the remedy for an expiring certificate', () => {
     expect(watch.warnings()).toEqual([]);
     const { notBefore, notAfter } = readCertificates(await readFile(files.peer.certFile))[0] ?? {};
     const thirdMs = (Number(notAfter) - Number(notBefore)) / 3;
-    const from = inSeconds(new Date(Number(notBefore) + 2 * thirdMs));
+    const from = formatUtcSeconds(new Date(Number(notBefore) + 2 * thirdMs));
     expect(said[0]).toContain(`in less than a day: it will be renewed automatically from ${from}.`);
     clock.now = new Date(clock.now.getTime() + 2 * dayMs);
     await look();

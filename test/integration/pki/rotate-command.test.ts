@@ -9,7 +9,7 @@ import type { NodeFiles } from '../../../src/certificates/rotation/node-files.ts
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { EndpointTls } from '../../../src/etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
-import { faultOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -150,7 +150,7 @@ async function answerTo(name: keyof typeof authorities): Promise<string> {
   try {
     return await endpoint.linearizableRead({ timeoutMs: 3_000 }).then(
       () => 'ok',
-      (problem) => faultOf(problem).code,
+      (problem) => plainErrorOf(problem).code,
     );
   } finally {
     endpoint.close();

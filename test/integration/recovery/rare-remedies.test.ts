@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { additionsOf } from '../../../src/etcd/membership/keys.ts';
+import { additionsPrefixOf } from '../../../src/etcd/membership/keys.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs } from '../../support/keyspace.ts';
 import { awaitRemedies } from '../../support/remedies.ts';
@@ -28,7 +28,7 @@ test('S28: a node that was added too often joins once the hour has passed', asyn
   const newcomer = cluster.addNode();
   const [, hour] = etcdctl('lease', 'grant', '3600').split(' ');
   for (let attempt = 0; attempt < 12; attempt += 1) {
-    etcdctl('put', '--lease', hour, `${additionsOf(newcomer.peerUrl)}${attempt}`, 'failed');
+    etcdctl('put', '--lease', hour, `${additionsPrefixOf(newcomer.peerUrl)}${attempt}`, 'failed');
   }
   newcomer.start();
   const [remedy] = await awaitRemedies(newcomer, 'joining.capped');

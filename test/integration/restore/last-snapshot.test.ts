@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { proofSchema } from '../../../src/backup/catalogue/snapshot-record.ts';
+import { restoreTestSchema } from '../../../src/backup/catalogue/snapshot-record.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs } from '../../support/keyspace.ts';
@@ -47,7 +47,7 @@ test('continuous backup is on by default, is restore-tested, and keeps the last 
   const isProven = async () =>
     [...(await shelf.objects())]
       .filter(([key]) => key.includes('e2d.proof-'))
-      .map(([, bytes]) => proofSchema.parse(JSON.parse(String(bytes))))
+      .map(([, bytes]) => restoreTestSchema.parse(JSON.parse(String(bytes))))
       .some((proof) => proof.outcome === 'proven' && (proof.revision ?? 0) >= revision);
   const explain = () => cluster.explain();
   await waitUntil(isProven, {

@@ -29,7 +29,7 @@ async function stagings(programs = binaries) {
   const open = () =>
     new RestoreStaging({ dataDir, clock: systemClock, binaries: async () => programs });
   const staging = open();
-  await staging.ensureFolder();
+  await staging.ensureDirectory();
   const fetched = join(staging.folder, 'fetched');
   await copyFile(snapshot.file, fetched);
   return { dataDir, open, staging, fetched };
@@ -103,7 +103,7 @@ test('S5: a rebuild from data older than a restore bumps past all revisions seen
   const plan = { ...planOf('p-1'), snapshot: { id: 'one', sha256, revision: 1, jumps: 0 } };
   await staging.stage({ plan, ...own }, { signal });
   await staging.install(plan);
-  await staging.ensureFolder();
+  await staging.ensureDirectory();
   const revisionsSeen = async () => [1_000_000_084];
   const { choice } = await chooseOwnData({ dataDir, binaries, staging, revisionsSeen, signal });
   expect(choice.jumps).toBe(2);

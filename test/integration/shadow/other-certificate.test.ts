@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { createReadOnlyPool } from '../../../src/etcd/client/reading-endpoint.ts';
 import { createShadowEffects } from '../../../src/node/shadow/effects.ts';
-import { neighbourAt$ } from '../../../src/node/shadow/neighbour.ts';
+import { observedEtcd$ } from '../../../src/node/shadow/neighbour.ts';
 import { ShadowHost, type ShadowResources } from '../../../src/node/shadow/shadow-host.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { emptyEtcdCluster } from '../../support/etcd-launcher.ts';
@@ -34,7 +34,7 @@ test('an etcd whose certificate lacks its address is reported, and not treated a
   onTestFinished(() => pool.close());
   const urls = { clientAdvertise: clientUrl, peerAdvertise: peerUrl };
   const config = { dataDir, stateDir: `${dataDir}.observed`, urls } as never;
-  const host = new ShadowHost(config, neighbourAt$(pool.at(clientUrl), asyncScheduler));
+  const host = new ShadowHost(config, observedEtcd$(pool.at(clientUrl), asyncScheduler));
   const said: unknown[] = [];
   const following = host.follow({ warn: (sentence: unknown) => said.push(sentence) });
   onTestFinished(() => following.unsubscribe());

@@ -8,7 +8,7 @@ import type { SecureVersion } from 'node:tls';
 import { firstValueFrom, of } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
 import { FileCertificateManager } from '../../../src/certificates/manager.ts';
-import { examineTrust, readAuthorities } from '../../../src/certificates/trusted-authorities.ts';
+import { examineTrust, readTrustedCas } from '../../../src/certificates/trusted-authorities.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
@@ -61,7 +61,7 @@ async function node() {
     }
   };
   await deploy(before, ['ca', ...roles]);
-  const inEtcd = await readAuthorities(tls);
+  const inEtcd = await readTrustedCas(tls);
   const [clientUrl, peerUrl] = ['https://127.0.0.1:2379', 'https://127.0.0.1:2380'];
   const urls = {
     clientListen: [clientUrl],

@@ -4,7 +4,7 @@ import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { EndpointTls } from '../../../src/etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
-import { faultOf, isCertificateError } from '../../../src/etcd/client/etcd-fault.ts';
+import { isCertificateError, plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster, type TestClusterOptions } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
@@ -82,7 +82,7 @@ describe('with --client-cert-auth=false', () => {
 async function faultOfAsking(node: TestNode, tls?: EndpointTls) {
   const endpoint = createEtcdEndpoint(`https://${node.host}:${clientPort}`, tls && { tls });
   onTestFinished(() => endpoint.close());
-  return faultOf(await endpoint.memberList().catch((problem: unknown) => problem));
+  return plainErrorOf(await endpoint.memberList().catch((problem: unknown) => problem));
 }
 
 test('commands that talk to etcd use TLS', async () => {

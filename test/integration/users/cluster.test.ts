@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { faultOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { killPoints } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -8,7 +8,7 @@ import { GuardedCluster } from './guarded-cluster.ts';
 async function codeOf(answer: Promise<unknown>): Promise<string> {
   return answer.then(
     () => 'ok',
-    (problem) => faultOf(problem).code,
+    (problem) => plainErrorOf(problem).code,
   );
 }
 
@@ -69,14 +69,14 @@ describe('a cluster that enables authentication', () => {
   test('keeps a member whose e2d has no etcd user, and admits it with --e2d-user', async () => {
     const { tls } = guarded;
     const pair = tls.authority.issue('stranger', [], { usages: ['client'] });
-    const asStranger = tls.pairFlags('client', tls.pairFiles('stranger', pair));
+    const asAnonymous = tls.pairFlags('client', tls.pairFiles('stranger', pair));
     await node(2).stop();
     const from = node(2).log.length;
-    node(2).start(...asStranger);
+    node(2).start(...asAnonymous);
     await node(2).hasLogged(/denies e2d access/, 30_000, from);
     await node(2).hasLogged(/use a --client-cert whose CN is a user/, 5_000, from);
 
-    const enabled = await auth('enable', '--e2d-user', 'stranger', ...asStranger);
+    const enabled = await auth('enable', '--e2d-user', 'stranger', ...asAnonymous);
     expect(enabled).toMatchObject({ wasEnabled: true, e2dUsers: ['etcd client', 'stranger'] });
     expect(await guarded.isWhole()).toEqual(members);
   });

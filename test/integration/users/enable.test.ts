@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { faultOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { hasJsonGateway } from '../../../src/etcd/client/json-gateway.ts';
 import { addUser } from '../../../src/etcd/users/add-user.ts';
 import { registerE2dUser } from '../../../src/etcd/users/e2d-users.ts';
@@ -25,7 +25,7 @@ function request(etcd: GuardedEtcd, over: Partial<EnableAuth> = {}): EnableAuth 
     endpoint: etcd.as(ownUser),
     admin: etcd.admin(ownUser),
     asE2d: (url) => etcd.as(ownUser, url),
-    asStranger: (url) => etcd.as(null, url),
+    asAnonymous: (url) => etcd.as(null, url),
     hasJsonGateway: (url) => hasJsonGateway(url, etcd.tls(ownUser), bounds),
     serverKeyAt: (url) => serverKeyOf(url, etcd.tls(ownUser), bounds),
     ownUser,
@@ -51,7 +51,7 @@ async function register(
 async function codeOf(answer: Promise<unknown>): Promise<string> {
   return answer.then(
     () => 'ok',
-    (problem) => faultOf(problem).code,
+    (problem) => plainErrorOf(problem).code,
   );
 }
 

@@ -8,7 +8,7 @@ import {
   readRotationState,
 } from '../../../src/certificates/rotation/carry-out-rotation.ts';
 import { openAuthority } from '../../../src/pki/authority.ts';
-import { leadsTo } from '../../../src/pki/examine.ts';
+import { chainsTo } from '../../../src/pki/examine.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { Keys } from './rotation/stage.ts';
@@ -59,7 +59,7 @@ test.each([[[]], [['--name', 'e2d-ca-2']]])(
 test('after the CA has expired, the advice reissues all certificates', async () => {
   const { lines, run, text } = await advised(0);
   for (const line of lines) await run(line);
-  expect(leadsTo(await text('NODE/peer.crt'), await text('new.crt'))).toBe(true);
+  expect(chainsTo(await text('NODE/peer.crt'), await text('new.crt'))).toBe(true);
 });
 
 test('does not suggest a new CA if the file already has a longer-lived one', async () => {

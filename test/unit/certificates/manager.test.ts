@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { RotationWork } from '../../../machines/certificates/facts.ts';
 import type { RotationDemand } from '../../../machines/certificates/progress.ts';
 import { FileCertificateManager } from '../../../src/certificates/manager.ts';
-import { readAuthorities } from '../../../src/certificates/trusted-authorities.ts';
+import { readTrustedCas } from '../../../src/certificates/trusted-authorities.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { KeyPairFiles, TlsFiles } from '../../../src/config/node-config.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -60,7 +60,7 @@ async function nodeWith(tls: TlsFiles, looks$ = of(undefined)) {
       return { urls, others: [], size: 1 };
     },
   });
-  manager.noteStarted(await readAuthorities(tls));
+  manager.noteStarted(await readTrustedCas(tls));
   return { manager, demand$, asked };
 }
 
@@ -128,6 +128,6 @@ test('an etcd with unknown trusted CAs is restarted only for a CA rotation', asy
   expect(await isRestarted(null)).toBe(false);
   expect(await isRestarted({ work: 'trust-both' }), 'its files come first').toBe(false);
   expect(await isRestarted({ work: null })).toBe(true);
-  manager.noteStarted(await readAuthorities(tls));
+  manager.noteStarted(await readTrustedCas(tls));
   expect(await isRestarted({ work: null })).toBe(false);
 });

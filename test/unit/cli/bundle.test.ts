@@ -16,7 +16,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { readRecordedFiles } from '../../../src/cli/bundle/serve-page.ts';
 import { takeSegments } from '../../../src/cli/bundle/take-segments.ts';
-import { thisMachine } from '../../../src/config/host-environment.ts';
+import { realHostEnvironment } from '../../../src/config/host-environment.ts';
 import { loadConfig } from '../../../src/config/load-config.ts';
 import { serveRemoteControl } from '../../../src/control/remote-server.ts';
 import type { ControlMethods, ControlParameters } from '../../../src/control/requests.ts';
@@ -176,7 +176,7 @@ describe('through the admin API', () => {
       port: 0,
       files: { caCertFile, ...pair(name, { usages: ['server'] }) },
       service: { methods: { status, ...methods } },
-      onTurnedAway: () => undefined,
+      onRejected: () => undefined,
       onTrouble: () => undefined,
     });
     onTestFinished(() => server.close());
@@ -187,7 +187,7 @@ describe('through the admin API', () => {
     const given = Object.entries({ 'state-dir': stateDirOf(name), 'data-dir': directory }).map(
       ([option, text]) => ({ option, origin: option, text }),
     );
-    const config = await loadConfig({ given, problems: [], warnings: [] }, thisMachine());
+    const config = await loadConfig({ given, problems: [], warnings: [] }, realHostEnvironment());
     return async (request: ControlParameters) => {
       const answer = await serveBundle(config, request);
       const receivedAtMs = answer.receivedAtMs + clockAheadMs;

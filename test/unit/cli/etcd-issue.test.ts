@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { parseDurationMs } from '../../../src/config/durations.ts';
-import { createAuthority } from '../../../src/pki/authority.ts';
+import { createCa } from '../../../src/pki/authority.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'e2d-issue-'));
@@ -12,7 +12,7 @@ const authority = ['--ca-cert', join(folder, 'ca.crt'), '--ca-key', join(folder,
 const hourMs = 3_600_000;
 
 beforeAll(async () => {
-  const { certificate, key } = await createAuthority({
+  const { certificate, key } = await createCa({
     algorithm: 'ecdsa-p256',
     commonName: 'ca',
     now: new Date(),
@@ -70,7 +70,7 @@ describe('a certificate is issued', () => {
   });
 
   test('for ten years by default', async () => {
-    const { certificate: ca, key } = await createAuthority({
+    const { certificate: ca, key } = await createCa({
       algorithm: 'ecdsa-p256',
       commonName: 'ca',
       now: new Date(),

@@ -5,10 +5,10 @@ import { commands } from '../../../src/cli/commands.ts';
 import { renderTopic, renderTopicList } from '../../../src/cli/explain/render.ts';
 import { findTopics } from '../../../src/cli/explain/search.ts';
 import { type Topic, topicsOf } from '../../../src/cli/explain/topics.ts';
-import { pathSentences, tagSentences } from '../../../src/cli/explain/words.ts';
+import { pathDescriptions, tagDescriptions } from '../../../src/cli/explain/words.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
 import { codes } from '../../../src/errors/codes.ts';
-import { newsMeanings } from '../../../src/runtime/news.ts';
+import { logEventMeanings } from '../../../src/runtime/news.ts';
 import { withDescendants } from '../../../src/visualize/chart.ts';
 import { ownCharts } from '../../../src/visualize/own-charts.ts';
 
@@ -44,13 +44,13 @@ describe('e2d explain knows every term:', () => {
     expect(findTopics(id, topics)).toMatchObject([{ kind: 'error code', sentence, details }]);
   });
 
-  test.each(Object.keys(pathSentences))('path %s, with its rule and its state', (id) => {
+  test.each(Object.keys(pathDescriptions))('path %s, with its rule and its state', (id) => {
     const [found] = findTopics(id, topics);
     expect(found?.details['rule']).toEqual([expect.stringMatching(/^S\d+$/)]);
     expect(found?.details['carried out in']).toHaveLength(1);
   });
 
-  test.each(Object.entries(newsMeanings))('log word %s', (id, sentence) => {
+  test.each(Object.entries(logEventMeanings))('log word %s', (id, sentence) => {
     expect(findTopics(id, topics)[0]).toMatchObject({ kind: 'log word', id, sentence });
   });
 
@@ -58,7 +58,7 @@ describe('e2d explain knows every term:', () => {
     const page = readFileSync('docs/operations/monitoring.md', 'utf8');
     const [, section = ''] = page.split(/^## Logs$|^## Remedies/m);
     const named = section.match(/(?<=^\| \w+ .*`)\w+\.\w+(?=`)/gm);
-    expect(named?.toSorted()).toEqual(Object.keys(newsMeanings).sort());
+    expect(named?.toSorted()).toEqual(Object.keys(logEventMeanings).sort());
   });
 
   const words = new Set([
@@ -78,7 +78,7 @@ describe('e2d explain knows every term:', () => {
   test('and each has a complete sentence', () => {
     expect(topics.filter(({ sentence }) => !/^\S.*[.?]$/.test(sentence))).toEqual([]);
     const tags = new Set(states.flatMap((state) => state.tags));
-    expect(Object.keys(tagSentences).sort()).toEqual([...tags].sort());
+    expect(Object.keys(tagDescriptions).sort()).toEqual([...tags].sort());
   });
 });
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { readMark, writeMark } from '../../../src/disk/machine-mark.ts';
+import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-mark.ts';
 import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { moveAside } from '../../../src/etcd/data-dir/move-aside.ts';
 import { acquireStateLock } from '../../../src/etcd/data-dir/state-lock.ts';
@@ -39,7 +39,7 @@ async function stoppedNode(otherUrl?: string) {
   writeFileSync(join(stateDir, 'peers.json'), '[]');
   writeFileSync(join(stateDir, 'etcd.log'), 'kept');
   const place = { dataDir, env: process.env, peerUrl };
-  const markPath = await writeMark(place, { reach: { ...ids, index: 9, voters } });
+  const markPath = await writeMachineMarker(place, { reach: { ...ids, index: 9, voters } });
   const reset = (...flags: string[]) => callE2d('reset', '--data-dir', dataDir, ...flags);
   const files = () => readdirSync(folder, { recursive: true }).sort();
   return { folder, dataDir, stateDir, place, markPath, reset, files };
@@ -90,14 +90,14 @@ test('S3: the data is moved aside, and logs and the markers of other nodes stay'
     { ...place, dataDir: `${dataDir}2` },
     { ...place, peerUrl: 'http://127.0.0.1:1' },
   ];
-  await writeMark(neighbours[0] ?? place, { mountPoint: '/mnt' });
+  await writeMachineMarker(neighbours[0] ?? place, { mountPoint: '/mnt' });
   const samePath = join(process.env['STATE_DIRECTORY'] ?? '', 'mark-0123456789ab.json');
   const mark = { dataDir, mountPoint: null, store: null, peerUrl: neighbours[1]?.peerUrl };
   writeFileSync(samePath, JSON.stringify(mark));
   expect((await reset(...confirmed)).exit).toBe(0);
   expect(readdirSync(dataDir).sort()).toEqual(['e2d', expect.stringMatching(/^member\..*reset$/)]);
   expect(readdirSync(stateDir).sort()).toEqual(['e2d.lock.free', 'etcd.log']);
-  for (const neighbour of neighbours) expect(await readMark(neighbour)).not.toBeNull();
+  for (const neighbour of neighbours) expect(await readMachineMarker(neighbour)).not.toBeNull();
 });
 
 test.each([0, 1, 2, 3])('the same command finishes a reset after %i removals', async (count) => {
@@ -118,7 +118,7 @@ test('damaged files and every copy of the marker are removed', async () => {
   for (const path of [markPath, join(folder, 'e2d', basename(markPath))]) writeFileSync(path, '{');
   writeFileSync(join(stateDir, 'identity.json'), '{');
   expect((await reset('--yes', '--lineage', 'unknown')).exit).toBe(0);
-  expect(await readMark(place)).toBeNull();
+  expect(await readMachineMarker(place)).toBeNull();
   expect(existsSync(join(stateDir, 'identity.json'))).toBe(false);
 });
 

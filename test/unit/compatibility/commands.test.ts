@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
-import { findCommand, readCall } from '../../../src/cli/run-cli.ts';
-import { openFindings } from '../../../src/config/given.ts';
+import { findCommand, parseInvocation } from '../../../src/cli/run-cli.ts';
+import { createFindings } from '../../../src/config/given.ts';
 import { readValues } from '../../../src/config/values.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { readFixture, releases } from './releases.ts';
@@ -43,8 +43,8 @@ afterEach(() => vi.unstubAllEnvs());
 function parse(args: readonly string[]) {
   const command = findCommand(args);
   if (command === undefined) return { problems: ['no such command'], flags: {} };
-  const { flags } = readCall(command, args.slice(command.words.length));
-  const findings = openFindings(flags);
+  const { flags } = parseInvocation(command, args.slice(command.words.length));
+  const findings = createFindings(flags);
   // Some commands have a flag of their own with the name of a node option, but other values.
   const nodeOptions = findCommand(['run'])!.flags;
   const shared = flags.given.filter(({ option }) => command.flags[option] === nodeOptions[option]);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { thisMachine } from '../../../src/config/host-environment.ts';
+import { realHostEnvironment } from '../../../src/config/host-environment.ts';
 import { loadConfig, loadValues } from '../../../src/config/load-config.ts';
 import {
   allTlsFiles,
@@ -82,7 +82,7 @@ describe('defaults', () => {
   test('work with the real environment', async () => {
     const { dataDir } = await load();
     expect(dataDir).toMatch(/^\//);
-    const machine = thisMachine();
+    const machine = realHostEnvironment();
     expect(machine.networkInterfaces()['lo']?.[0]?.internal).toBe(true);
     expect(await machine.resolveHost('localhost')).toMatch(/^(127\.|::1)/);
     expect(() => machine.readFile('/no/such/file')).toThrow('ENOENT');

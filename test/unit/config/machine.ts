@@ -1,4 +1,4 @@
-import type { Given } from '../../../src/config/given.ts';
+import type { RawOption } from '../../../src/config/given.ts';
 import type { HostEnvironment } from '../../../src/config/host-environment.ts';
 import { type CommandLine, loadConfig } from '../../../src/config/load-config.ts';
 import type { NodeConfig } from '../../../src/config/node-config.ts';
@@ -43,7 +43,7 @@ export function environment(world: World): HostEnvironment {
 
 export function commandLine(flags: Readonly<Record<string, string>> = {}): CommandLine {
   const given = Object.entries(flags).map(
-    ([name, text]): Given => ({ option: findOption(name) ?? name, origin: `--${name}`, text }),
+    ([name, text]): RawOption => ({ option: findOption(name) ?? name, origin: `--${name}`, text }),
   );
   return { given, problems: [], warnings: [] };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { redactedConfig, withoutValuesOf } from '../../../src/config/redact.ts';
+import { flagValueRedactor, redactedConfig } from '../../../src/config/redact.ts';
 import { load, refusal } from './machine.ts';
 
 test('a configuration for the log keeps no value that may be a secret', async () => {
@@ -92,7 +92,7 @@ test.each([
   ],
   ['but not flag names', ['--hunter-two', '-y'], 'flag --hunter-two', 'flag --hunter-two'],
 ])('redacts the values of extra flags in etcd’s output: %s', (_, extraArgs, said, kept) => {
-  expect(withoutValuesOf(extraArgs)(said)).toBe(kept);
+  expect(flagValueRedactor(extraArgs)(said)).toBe(kept);
 });
 
 test('an error repeats no password from a URL or from a stray extra argument', async () => {

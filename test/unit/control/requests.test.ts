@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { orderToSend } from '../../../src/control/order-to-send.ts';
-import { type Asked, serveLine } from '../../../src/control/requests.ts';
+import { toWireRequest } from '../../../src/control/order-to-send.ts';
+import { type RequestRecord, serveLine } from '../../../src/control/requests.ts';
 import { type Caller, nameOf } from '../../../src/control/roles.ts';
 
 const steering = '\u001b]0;title\u0007';
@@ -13,13 +13,13 @@ const viewer: Caller = {
 };
 
 async function ask(line: string, caller: Caller = { kind: 'local' }) {
-  const asked: Asked[] = [];
+  const asked: RequestRecord[] = [];
   const methods = {
     status: () => 'well',
     fail: () => Promise.reject(new Error(`${steering}${'x'.repeat(10_000)}`)),
     restore: () => 'done',
   };
-  const service = { methods, onAsked: (one: Asked) => asked.push(one) };
+  const service = { methods, onAsked: (one: RequestRecord) => asked.push(one) };
   const answer = await serveLine(line, caller, { service, gate: () => null });
   return { answer: JSON.stringify(answer), refusal: asked[0]?.refusal ?? null };
 }
@@ -62,21 +62,21 @@ test('a key copy request has its own kind, so an older e2d cannot take it for a 
     lineage: 'l1',
     etcdVersion: '3.4.23',
   } as const;
-  expect(orderToSend(copied)).toEqual({ ...copied, kind: 'copyKeys' });
-  expect(orderToSend({ kind: 'goBack', snapshotId: null, lineage: 'l1' })).toMatchObject({
+  expect(toWireRequest(copied)).toEqual({ ...copied, kind: 'copyKeys' });
+  expect(toWireRequest({ kind: 'goBack', snapshotId: null, lineage: 'l1' })).toMatchObject({
     kind: 'goBack',
   });
-  const asked: Asked[] = [];
+  const asked: RequestRecord[] = [];
   const send = async (sent: object) => {
     const line = JSON.stringify({ method: 'restore', order: sent });
     const service = {
       methods: { restore: () => 'done' },
-      onAsked: (one: Asked) => asked.push(one),
+      onAsked: (one: RequestRecord) => asked.push(one),
     };
     await serveLine(line, { kind: 'local' }, { service, gate: () => null });
     return asked.at(-1);
   };
-  expect((await send(orderToSend(copied)))?.parameters.order).toEqual(copied);
+  expect((await send(toWireRequest(copied)))?.parameters.order).toEqual(copied);
   expect((await send(copied))?.refusal).toContain('order');
   const { etcdVersion: _, ...withoutVersion } = copied;
   expect((await send({ ...withoutVersion, kind: 'copyKeys' }))?.refusal).toContain('order');

@@ -6,12 +6,12 @@ const minuteMs = 60_000;
 
 test('S3: moved-aside data is checked every five minutes until the effect is stopped', async () => {
   let nowMs = 0;
-  const lookedAtMs: number[] = [];
+  const lastCheckMs: number[] = [];
   const end = new AbortController();
   const host = {
     expireMovedAside: async () => {
-      lookedAtMs.push(nowMs / minuteMs);
-      if (lookedAtMs.length === 3) end.abort();
+      lastCheckMs.push(nowMs / minuteMs);
+      if (lastCheckMs.length === 3) end.abort();
     },
   };
   const clock = {
@@ -24,5 +24,5 @@ test('S3: moved-aside data is checked every five minutes until the effect is sto
   };
   const resources = { host, clock } as unknown as NodeResources;
   await expect(expireMovedAside(resources, end.signal)).rejects.toThrow();
-  expect(lookedAtMs).toEqual([5, 10, 15]);
+  expect(lastCheckMs).toEqual([5, 10, 15]);
 });

@@ -4,21 +4,33 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { dataDirBefore, readMark, writeMark } from '../../../src/disk/machine-mark.ts';
-import { listedIn, missingMount, mountedIn, mountPointOf } from '../../../src/disk/mounts.ts';
+import {
+  findPreviousDataDir,
+  readMachineMarker,
+  writeMachineMarker,
+} from '../../../src/disk/machine-mark.ts';
+import {
+  missingMount,
+  mountPointOf,
+  parseFstab,
+  parseMountinfo,
+} from '../../../src/disk/mounts.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 
 test('the marker stores the mount, backup store and log position independently', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
-  expect(await readMark(place)).toBeNull();
-  await writeMark(place, { mountPoint: '/mnt/disk' });
+  expect(await readMachineMarker(place)).toBeNull();
+  await writeMachineMarker(place, { mountPoint: '/mnt/disk' });
   const store = { url: 'file:///backup', id: 's1' };
   const reach = { memberId: 'a', clusterId: 'b', index: 9 };
-  const [path] = await Promise.all([writeMark(place, { store }), writeMark(place, { reach })]);
+  const [path] = await Promise.all([
+    writeMachineMarker(place, { store }),
+    writeMachineMarker(place, { reach }),
+  ]);
   expect(path.startsWith(join(folder, 'state'))).toBe(true);
-  expect(await readMark(place)).toEqual({
+  expect(await readMachineMarker(place)).toEqual({
     dataDir: place.dataDir,
     mountPoint: '/mnt/disk',
     isApart: false,
@@ -27,16 +39,16 @@ test('the marker stores the mount, backup store and log position independently',
     reach,
     edition: 3,
   });
-  expect(await readMark({ ...place, dataDir: join(folder, 'other') })).toBeNull();
+  expect(await readMachineMarker({ ...place, dataDir: join(folder, 'other') })).toBeNull();
 });
 
 test('fields that a later e2d added to the marker are preserved', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
-  const path = await writeMark(place, { mountPoint: '/mnt/disk' });
-  await writeFile(path, JSON.stringify({ ...(await readMark(place)), ofLater: [7] }));
-  await writeMark(place, { mountPoint: '/mnt/other' });
+  const path = await writeMachineMarker(place, { mountPoint: '/mnt/disk' });
+  await writeFile(path, JSON.stringify({ ...(await readMachineMarker(place)), ofLater: [7] }));
+  await writeMachineMarker(place, { mountPoint: '/mnt/other' });
   const written = JSON.parse(await readFile(path, 'utf8'));
   expect(written).toMatchObject({ mountPoint: '/mnt/other', ofLater: [7] });
 });
@@ -49,17 +61,17 @@ test('S1: a member whose data dir has a new name is found', async () => {
   const renamed = { dataDir: join(folder, 'new'), env };
   const [peerUrl, other] = ['http://10.0.0.1:2380', 'http://10.0.0.2:2380'];
   const reach = { memberId: 'a', clusterId: 'b', index: 9 };
-  const rememberedIn = await writeMark({ dataDir, env }, { peerUrl, reach });
-  expect(await dataDirBefore(renamed, peerUrl), 'there is none any more').toBeNull();
+  const rememberedIn = await writeMachineMarker({ dataDir, env }, { peerUrl, reach });
+  expect(await findPreviousDataDir(renamed, peerUrl), 'there is none any more').toBeNull();
   await mkdir(join(dataDir, 'member'), { recursive: true });
-  expect(await dataDirBefore(renamed, peerUrl)).toEqual({ dataDir, peerUrl, rememberedIn });
-  expect(await dataDirBefore(renamed, other), 'its address has changed, too').toMatchObject({
+  expect(await findPreviousDataDir(renamed, peerUrl)).toEqual({ dataDir, peerUrl, rememberedIn });
+  expect(await findPreviousDataDir(renamed, other), 'its address has changed, too').toMatchObject({
     dataDir,
     peerUrl,
   });
   const onLoopback = 'http://127.0.0.2:2380';
-  expect(await dataDirBefore(renamed, onLoopback), 'a trial beside it').toBeNull();
-  expect(await dataDirBefore({ dataDir, env }, peerUrl)).toBeNull();
+  expect(await findPreviousDataDir(renamed, onLoopback), 'a trial beside it').toBeNull();
+  expect(await findPreviousDataDir({ dataDir, env }, peerUrl)).toBeNull();
 });
 
 test('S2: container nodes with the same data directory path have separate markers', async () => {
@@ -74,13 +86,15 @@ test('S2: container nodes with the same data directory path have separate marker
   await once(etcd, 'listening');
   const reachOf = (memberId: string) => ({ reach: { memberId, clusterId: 'c', index: 9 } });
   // A marker from an older e2d that kept one marker for each data directory.
-  const shared = await writeMark(place, { peerUrl: one.peerUrl, ...reachOf('a') });
-  expect(await readMark(other)).toBeNull();
-  expect(await writeMark(other, reachOf('b'))).not.toBe(shared);
-  expect(await writeMark(one, { mountPoint: '/data' })).toBe(shared);
-  expect(await readMark(one)).toMatchObject({ ...reachOf('a'), mountPoint: '/data' });
-  expect(await readMark(other)).toMatchObject({ ...reachOf('b'), mountPoint: null });
-  expect(await readMark(at('http://10.0.0.9:2380')), 'it has moved').toMatchObject(reachOf('a'));
+  const shared = await writeMachineMarker(place, { peerUrl: one.peerUrl, ...reachOf('a') });
+  expect(await readMachineMarker(other)).toBeNull();
+  expect(await writeMachineMarker(other, reachOf('b'))).not.toBe(shared);
+  expect(await writeMachineMarker(one, { mountPoint: '/data' })).toBe(shared);
+  expect(await readMachineMarker(one)).toMatchObject({ ...reachOf('a'), mountPoint: '/data' });
+  expect(await readMachineMarker(other)).toMatchObject({ ...reachOf('b'), mountPoint: null });
+  expect(await readMachineMarker(at('http://10.0.0.9:2380')), 'it has moved').toMatchObject(
+    reachOf('a'),
+  );
 });
 
 test('S1: the marker is found after a port change, unless it belongs to another node', async () => {
@@ -90,17 +104,17 @@ test('S1: the marker is found after a port change, unless it belongs to another 
   const host = new LoopbackBlock().next();
   const at = (port: number) => ({ ...place, peerUrl: `http://${host}:${port}` });
   const markOf = (mountPoint: string) => expect.objectContaining({ mountPoint });
-  await writeMark(at(2380), { mountPoint: '/first' });
-  expect(await readMark(at(2390))).toEqual(markOf('/first'));
+  await writeMachineMarker(at(2380), { mountPoint: '/first' });
+  expect(await readMachineMarker(at(2390))).toEqual(markOf('/first'));
   // A second node on the machine. Its marker is found by its port, and also after a port change.
   const etcd = createServer((socket) => socket.resume().end()).listen(2380, host);
   await once(etcd, 'listening');
-  await writeMark(at(12380), { mountPoint: '/second' });
-  expect(await readMark(at(12390))).toEqual(markOf('/second'));
+  await writeMachineMarker(at(12380), { mountPoint: '/second' });
+  expect(await readMachineMarker(at(12390))).toEqual(markOf('/second'));
   etcd.close();
   await once(etcd, 'close');
-  expect(await readMark(at(12380))).toEqual(markOf('/second'));
-  expect(await readMark(at(2380))).toEqual(markOf('/first'));
+  expect(await readMachineMarker(at(12380))).toEqual(markOf('/second'));
+  expect(await readMachineMarker(at(2380))).toEqual(markOf('/first'));
 });
 
 test('S1: the marker is not stored on the data disk, even if the first directory is on it', async () => {
@@ -110,22 +124,22 @@ test('S1: the marker is not stored on the data disk, even if the first directory
     for (const folder of [disk, machine]) await rm(folder, { recursive: true });
   });
   const place = { dataDir: join(disk, 'etcd'), env: { STATE_DIRECTORY: `${disk}:${machine}` } };
-  const path = await writeMark(place, { mountPoint: '/dev/shm' });
+  const path = await writeMachineMarker(place, { mountPoint: '/dev/shm' });
   expect(path.startsWith(machine)).toBe(true);
-  expect(await readMark(place)).toMatchObject({ mountPoint: '/dev/shm' });
+  expect(await readMachineMarker(place)).toMatchObject({ mountPoint: '/dev/shm' });
 });
 
 test('a damaged marker does not block a node that has data, and is rewritten', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
-  const path = await writeMark(place, { mountPoint: '/mnt/disk' });
+  const path = await writeMachineMarker(place, { mountPoint: '/mnt/disk' });
   await writeFile(path, '');
-  await expect(readMark(place)).rejects.toMatchObject({ code: 'E2D_MARK_DAMAGED' });
+  await expect(readMachineMarker(place)).rejects.toMatchObject({ code: 'E2D_MARK_DAMAGED' });
   await mkdir(join(place.dataDir, 'member'), { recursive: true });
-  expect(await readMark(place)).toBeNull();
-  await writeMark(place, { mountPoint: '/mnt/disk' });
-  expect(await readMark(place)).toMatchObject({ mountPoint: '/mnt/disk' });
+  expect(await readMachineMarker(place)).toBeNull();
+  await writeMachineMarker(place, { mountPoint: '/mnt/disk' });
+  expect(await readMachineMarker(place)).toMatchObject({ mountPoint: '/mnt/disk' });
 });
 
 describe('mounts', () => {
@@ -142,8 +156,8 @@ describe('mounts', () => {
   ].join('\n');
 
   test('are parsed from mountinfo and fstab', () => {
-    expect(mountedIn(mountinfo)).toEqual(['/', '/mnt/a disk']);
-    expect(listedIn(fstab)).toEqual(['/', '/srv/etcd']);
+    expect(parseMountinfo(mountinfo)).toEqual(['/', '/mnt/a disk']);
+    expect(parseFstab(fstab)).toEqual(['/', '/srv/etcd']);
   });
 
   test('a path belongs to the nearest mount point at or above it', () => {
@@ -154,7 +168,7 @@ describe('mounts', () => {
   });
 
   test('a listed but absent mount is missing for the paths below it', () => {
-    const mounts = { mounted: mountedIn(mountinfo), listed: listedIn(fstab) };
+    const mounts = { mounted: parseMountinfo(mountinfo), listed: parseFstab(fstab) };
     expect(missingMount('/srv/etcd/data', mounts)).toBe('/srv/etcd');
     expect(missingMount('/srv', mounts)).toBeNull();
     expect(missingMount('/srv/etcd', { ...mounts, mounted: ['/', '/srv/etcd'] })).toBeNull();

@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readMark, writeMark } from '../../../src/disk/machine-mark.ts';
-import { findMissingDisk, rememberDisk } from '../../../src/disk/missing-disk.ts';
+import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-mark.ts';
+import { findMissingDisk, recordDisk } from '../../../src/disk/missing-disk.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 
 async function folderIn(parent: string): Promise<string> {
@@ -15,12 +15,12 @@ async function folderIn(parent: string): Promise<string> {
 test('S1: a container detects the empty mount point of a disk that is mounted late', async () => {
   const env = { STATE_DIRECTORY: await folderIn(tmpdir()) };
   const onDisk = { dataDir: await folderIn('/dev/shm'), env };
-  await rememberDisk(onDisk);
-  expect(await readMark(onDisk)).toMatchObject({ mountPoint: '/dev/shm', isApart: true });
+  await recordDisk(onDisk);
+  expect(await readMachineMarker(onDisk)).toMatchObject({ mountPoint: '/dev/shm', isApart: true });
   expect(await findMissingDisk(onDisk.dataDir, onDisk)).toBeNull();
 
   const bare = { dataDir: await folderIn(tmpdir()), env };
-  await writeMark(bare, { isApart: true });
+  await writeMachineMarker(bare, { isApart: true });
   const missing = { problem: expect.stringContaining('was on a separate disk') };
   expect(await findMissingDisk(bare.dataDir, bare)).toMatchObject(missing);
   expect(await findMissingDisk(join(bare.dataDir, 'e2d'), bare)).toMatchObject(missing);
@@ -28,7 +28,7 @@ test('S1: a container detects the empty mount point of a disk that is mounted la
 
   // The marker now has a different port, and nothing shows that it belongs to another node.
   const host = new LoopbackBlock().next();
-  await writeMark(bare, { peerUrl: `http://${host}:2380` });
+  await writeMachineMarker(bare, { peerUrl: `http://${host}:2380` });
   const moved = { ...bare, peerUrl: `http://${host}:2390` };
   expect(await findMissingDisk(bare.dataDir, moved)).toMatchObject(missing);
 });

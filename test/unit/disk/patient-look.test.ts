@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { HostSurvey } from '../../../machines/disk-facts.ts';
+import type { HostCheck } from '../../../machines/disk-facts.ts';
 import { withDiskTimeout } from '../../../src/disk/patient-look.ts';
 import { hostSurvey } from '../../support/builders.ts';
 
 /** A disk that responds on demand, with a manually advanced clock. */
 function slowDisk() {
-  const answers: ((survey: HostSurvey) => void)[] = [];
+  const answers: ((survey: HostCheck) => void)[] = [];
   const timers = new Set<() => void>();
   const time = { nowMs: 0 };
   const clock = {

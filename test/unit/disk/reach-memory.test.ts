@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { markPlaceOf } from '../../../src/disk/machine-mark.ts';
-import { ReachMemory } from '../../../src/disk/reach-memory.ts';
+import { markerLocationOf } from '../../../src/disk/machine-mark.ts';
+import { LogPositionRecorder } from '../../../src/disk/reach-memory.ts';
 import { walFrame } from '../../support/wal-frame.ts';
 import { load } from '../config/machine.ts';
 
@@ -18,8 +18,8 @@ test('S22: a machine remembers its member, unless the marker was copied with the
   await writeFile(join(dataDir, 'member/wal/0000000000000000-0000000000000000.wal'), metadata);
   const config = await load({ flags: { 'data-dir': dataDir } });
   const memoryIn = (machine: string) => {
-    const place = { ...markPlaceOf(config), env: { STATE_DIRECTORY: machine } };
-    return new ReachMemory(config, { place, log: { warn: () => undefined } });
+    const place = { ...markerLocationOf(config), env: { STATE_DIRECTORY: machine } };
+    return new LogPositionRecorder(config, { place, log: { warn: () => undefined } });
   };
   const [machine, copied] = [memoryIn(join(folder, 'machine')), memoryIn(join(dataDir, 'marks'))];
   expect(await machine.hasRunOwnMember()).toBe(false);

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { LogReach } from '../../../machines/disk-facts.ts';
+import type { LogHighWaterMark } from '../../../machines/disk-facts.ts';
 import { rememberReach } from '../../../src/disk/remember-reach.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { member, status } from '../../support/builders.ts';
@@ -25,7 +25,7 @@ test('S2: an applied index is recorded only once the local disk also has it', as
   };
   const host = {
     ...resources.host,
-    rememberReach: async ({ index, requiredSize }: LogReach) => {
+    rememberReach: async ({ index, requiredSize }: LogHighWaterMark) => {
       told.push(index);
       sizes.push(requiredSize);
     },

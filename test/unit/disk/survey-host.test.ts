@@ -1,12 +1,12 @@
 import { asyncScheduler, firstValueFrom } from 'rxjs';
 import { expect, test } from 'vitest';
-import type { CloudPlace } from '../../../machines/probe-facts.ts';
+import type { MachinePlacement } from '../../../machines/probe-facts.ts';
 import { createObservers } from '../../../src/node/observers.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { hostSurvey } from '../../support/builders.ts';
 
 test('the host survey includes the machine id once the cloud has provided it', async () => {
-  const look = (place: CloudPlace) => {
+  const look = (place: MachinePlacement) => {
     const host = { surveyData: async () => hostSurvey() };
     const clock = { nowMs: () => 5 };
     const resources = { host, clock, scheduler: asyncScheduler, ownPlace: () => place };

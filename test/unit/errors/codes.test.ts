@@ -11,7 +11,7 @@ const sources = ['../../../src/', '../../../machines/']
   .filter((path) => path.endsWith('.ts') && !/errors\/(codes|snapshot-codes)\.ts$/.test(path))
   .map((path) => readFileSync(path, 'utf8'));
 
-/** Every code that is thrown: by its name, as a default, by `pkiFailure`, or by a `blocker`. */
+/** Every code that is thrown: by its name, as a default, by `pkiError`, or by a `blocker`. */
 const thrown = sources.flatMap((source) =>
   [
     /code: (?:[\w.]+ \?\? )?'(E2D_[A-Z_]+)'/g,

@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { explainDiskTrouble } from '../../../src/errors/disk-trouble.ts';
+import { explainDiskError } from '../../../src/errors/disk-trouble.ts';
 
 test('a full disk is reported with a remedy', async () => {
   const thrown = await writeFile('/dev/full', 'x').catch((error: unknown) => error);
-  expect(explainDiskTrouble(thrown)).toMatchObject({
+  expect(explainDiskError(thrown)).toMatchObject({
     code: 'E2D_DISK',
     exit: 1,
     message: expect.stringContaining('ENOSPC'),
@@ -14,5 +14,5 @@ test('a full disk is reported with a remedy', async () => {
 
 test('a denied port is not a disk error', () => {
   const denied = Object.assign(new Error('listen EACCES'), { code: 'EACCES', syscall: 'listen' });
-  expect(explainDiskTrouble(denied)).toBe(denied);
+  expect(explainDiskError(denied)).toBe(denied);
 });

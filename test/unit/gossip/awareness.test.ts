@@ -3,7 +3,7 @@ import {
   Awareness,
   adjustedScore,
   delayScore,
-  probeVerdictDelta,
+  probeScoreDelta,
 } from '../../../src/gossip/awareness.ts';
 
 describe('the health score', () => {
@@ -25,7 +25,7 @@ describe('the health score', () => {
     { acknowledged: false, nacksExpected: 3, nacksReceived: 1, delta: 2 },
     { acknowledged: false, nacksExpected: 1, nacksReceived: 2, delta: 0 },
   ])('a probe $acknowledged with $nacksReceived of $nacksExpected nacks: $delta', (row) => {
-    expect(probeVerdictDelta(row)).toBe(row.delta);
+    expect(probeScoreDelta(row)).toBe(row.delta);
   });
 
   test.each([

@@ -340,7 +340,7 @@ describe('indirect probes', () => {
 
   test('two nodes at one address become a standing problem that names both, if it persists', async () => {
     const [node] = await pool.form(2);
-    const standing = () => node?.gossip.standingProblems().map(({ message }) => message);
+    const standing = () => node?.gossip.activeProblems().map(({ message }) => message);
     const pinged = async (seconds: number) => {
       for (let at = 0; at < seconds; at += 10) {
         const ping = encodePacket([{ type: 'ping', seqNo: 1, node: 'somebody' }]);

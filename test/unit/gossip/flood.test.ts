@@ -82,7 +82,7 @@ describe('a member of a pool', () => {
     const changes = [first, second].flatMap((node) => node?.events.map(({ type }) => type) ?? []);
     expect(changes).not.toContain('suspected');
     expect(first?.problems.map(({ code }) => code)).toEqual(['wrongKey', 'flooded']);
-    const standing = first?.gossip.standingProblems().map(({ subject }) => subject);
+    const standing = first?.gossip.activeProblems().map(({ subject }) => subject);
     expect(standing).toEqual(['10.9.9.9', 'packets']);
   });
 });
@@ -98,7 +98,7 @@ describe('a wrong key', () => {
     expect(told).toHaveLength(1);
     expect(problems.standing(new Set(['wrongKey']))).toHaveLength(1);
     await clock.run(60_000);
-    problems.isRight('wrongKey', '10.0.0.2');
+    problems.clearIfQuiet('wrongKey', '10.0.0.2');
     expect(problems.standing(new Set(['wrongKey']))).toEqual([]);
     report();
     expect(told).toHaveLength(2);
@@ -107,7 +107,7 @@ describe('a wrong key', () => {
   test('is not reported repeatedly if a node with the right key shares the address', async () => {
     for (let second = 0; second < 3600; second += 1) {
       report();
-      problems.isRight('wrongKey', '10.0.0.2');
+      problems.clearIfQuiet('wrongKey', '10.0.0.2');
       await clock.run(1000);
     }
     expect(told).toHaveLength(1);

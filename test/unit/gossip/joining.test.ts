@@ -60,7 +60,7 @@ describe('nodes that search for each other', () => {
       ['n1', 'n3'],
       ['n1', 'n3'],
     ]);
-    expect(node.gossip.silentAddresses()).toEqual([old]);
+    expect(node.gossip.unresponsiveAddresses()).toEqual([old]);
     await pool.start('n4');
     await pool.clock.run(120_000);
     expect(aliveNames(node)).toEqual(['n1', 'n3']);
@@ -71,7 +71,7 @@ describe('nodes that search for each other', () => {
     const node = await pool.start('n1', { bootstrap });
     await pool.start('n2', { bootstrap });
     await pool.clock.run(120_000);
-    expect(node.gossip.silentAddresses()).toEqual([bootstrap[2]]);
+    expect(node.gossip.unresponsiveAddresses()).toEqual([bootstrap[2]]);
     expect(node.gossip.seeksNobody()).toBe(false);
     const alone = await pool.start('n9', { bootstrap: ['10.0.0.9:7946'] });
     await pool.clock.run(100);
@@ -83,24 +83,24 @@ describe('nodes that search for each other', () => {
     ]);
     await pool.start('n3', { bootstrap });
     await pool.clock.run(100);
-    expect(node.gossip.silentAddresses()).toEqual([]);
+    expect(node.gossip.unresponsiveAddresses()).toEqual([]);
   });
 
   test('count an address as silent if only a node with a known peer’s name responds there', async () => {
     const [, , , old = ''] = addresses(4);
     const [node] = (await pool.form(2)) as [PoolNode];
     await pool.start('n2', { addr: '10.0.0.4' });
-    expect(node.gossip.silentAddresses()).toEqual([]);
+    expect(node.gossip.unresponsiveAddresses()).toEqual([]);
     node.gossip.seek([old]);
     await pool.clock.run(30_000);
-    expect(node.gossip.silentAddresses()).toEqual([old]);
+    expect(node.gossip.unresponsiveAddresses()).toEqual([old]);
   });
 
   test('do not count an address as silent if a peer known by another address responds', async () => {
     const bootstrap = [`10.0.0.99:${POOL_PORT}`];
     const node = await pool.start('n1', { bootstrap });
     await pool.clock.run(10_000);
-    expect(node.gossip.silentAddresses()).toEqual(bootstrap);
+    expect(node.gossip.unresponsiveAddresses()).toEqual(bootstrap);
     await pool.start('n2');
     pool.network.forward(
       { addr: '10.0.0.99', port: POOL_PORT },
@@ -108,7 +108,7 @@ describe('nodes that search for each other', () => {
     );
     await pool.clock.run(30_000);
     expect(aliveNames(node)).toEqual(['n1', 'n2']);
-    expect(node.gossip.silentAddresses()).toEqual([]);
+    expect(node.gossip.unresponsiveAddresses()).toEqual([]);
   });
 
   test('retry immediately, then back off to once a second', async () => {
@@ -165,7 +165,7 @@ describe('nodes that search for each other', () => {
     await pool.start('n2');
     node.gossip.seek(['10.0.0.2:7946', '10.0.0.9', 'a:b']);
     await pool.clock.run(1000);
-    expect(node.gossip.silentAddresses()).toEqual(['10.0.0.9', 'a:b']);
+    expect(node.gossip.unresponsiveAddresses()).toEqual(['10.0.0.9', 'a:b']);
     expect(aliveNames(node)).toEqual(['n1', 'n2']);
   });
 });
@@ -298,7 +298,7 @@ describe('one name at two addresses', () => {
     expect(impostor.problems.map(({ code }) => code)).toContain('nameConflict');
     expect(first.events.filter(({ type }) => type === 'failed')).toEqual([]);
     await pool.clock.run(60_000);
-    expect(first.gossip.standingProblems().map(({ code }) => code)).toEqual(['nameConflict']);
+    expect(first.gossip.activeProblems().map(({ code }) => code)).toEqual(['nameConflict']);
   });
 
   test('is not a standing problem if a killed node comes back at the other address', async () => {
@@ -316,7 +316,7 @@ describe('one name at two addresses', () => {
     const hasMoved = () => [first, second].every((one) => placeOf3(one) === '10.0.0.33');
     await pool.clock.runUntil(hasMoved, 60_000);
     expect(first.problems.map(({ code }) => code)).toEqual(['nameConflict']);
-    const standing = [first, second, moved].flatMap(({ gossip }) => gossip.standingProblems());
+    const standing = [first, second, moved].flatMap(({ gossip }) => gossip.activeProblems());
     expect(standing).toEqual([]);
   });
 

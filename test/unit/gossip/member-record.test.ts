@@ -3,8 +3,8 @@ import {
   evaluateAlive,
   evaluateDead,
   evaluateSuspect,
+  invalidReason,
   type MemberRecord,
-  malformation,
   type RecordState,
 } from '../../../src/gossip/member-record.ts';
 import type { Alive } from '../../../src/gossip/messages.ts';
@@ -142,7 +142,7 @@ describe('an alive message is malformed with', () => {
     ['an address of the wrong length', { addr: new Uint8Array(5) }],
     ['versions of the wrong length', { vsn: new Uint8Array(5) }],
   ])('%s', (_what, changes) => {
-    expect(malformation(alive(changes))).toBeTypeOf('string');
+    expect(invalidReason(alive(changes))).toBeTypeOf('string');
   });
 
   test('everything at its limit is fine', () => {
@@ -151,7 +151,7 @@ describe('an alive message is malformed with', () => {
       meta: new Uint8Array(512),
       addr: new Uint8Array(16),
     });
-    expect(malformation(most)).toBeUndefined();
+    expect(invalidReason(most)).toBeUndefined();
   });
 });
 

@@ -5,13 +5,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StateValue } from 'xstate';
 import { storeError } from '../../../src/backup/store/store-error.ts';
 import { parseStoreUrl } from '../../../src/backup/store/store-url.ts';
-import { fits } from '../../../src/cli/client/shape.ts';
+import { matchesShape } from '../../../src/cli/client/shape.ts';
 import { readArguments } from '../../../src/cli/read-arguments.ts';
 import { badConfig } from '../../../src/config/bad-config.ts';
 import { fromFile } from '../../../src/config/config-file.ts';
 import { parseDurationMs } from '../../../src/config/durations.ts';
-import { openFindings } from '../../../src/config/given.ts';
-import { thisMachine } from '../../../src/config/host-environment.ts';
+import { createFindings } from '../../../src/config/given.ts';
+import { realHostEnvironment } from '../../../src/config/host-environment.ts';
 import { options } from '../../../src/config/options.ts';
 import { nearest } from '../../../src/config/suggest.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
@@ -49,7 +49,7 @@ function thrown(work: () => unknown): string {
 }
 
 function found(yaml: string): readonly string[] {
-  const findings = openFindings();
+  const findings = createFindings();
   fromFile('/c', yaml, findings);
   return findings.problems;
 }
@@ -79,7 +79,7 @@ describe('a configuration', () => {
 
   test('that is too long or endless is not read', () => {
     expect(found(`# ${long}`)).toEqual(['/c is longer than 65536 characters.']);
-    const { readFile } = thisMachine();
+    const { readFile } = realHostEnvironment();
     expect(thrown(() => readFile('/dev/zero'))).toBe('it is larger than 1048576 bytes');
     expect(readFile('/dev/null')).toBe('');
   });
@@ -144,7 +144,7 @@ describe('external input', () => {
   test('is rejected safely when it is deeply nested', () => {
     const objects = `${'{"a":'.repeat(20_000)}1${'}'.repeat(20_000)}`;
     const nested: unknown = JSON.parse(objects);
-    expect(fits<StateValue>(nested, 'state')).toBe(false);
+    expect(matchesShape<StateValue>(nested, 'state')).toBe(false);
     const head = `"format":"${formatName}"`;
     const problemOf = (line: string) => {
       const header = decodeHeader(Buffer.from(line));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { E2dError } from '../../../src/errors/e2d-error.ts';
 import {
-  type AskReport,
+  type FetchReport,
   followReports,
   type PageReport,
 } from '../../../src/inspect-page/live-reports.ts';
@@ -21,7 +21,7 @@ async function follow(...answers: readonly (PageReport | Error)[]) {
   const asked: (number | undefined)[] = [];
   const end = new AbortController();
   const left = [...answers];
-  const ask: AskReport = async ({ since }) => {
+  const ask: FetchReport = async ({ since }) => {
     asked.push(since);
     const answer = left.shift();
     if (left.length === 0) end.abort();

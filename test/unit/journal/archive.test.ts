@@ -121,7 +121,7 @@ test('a journal that runs for long stays within its size', async () => {
   const sizes: number[] = [];
   for (let round = 0; round < 40; round += 1) {
     recording.probes(25);
-    await recording.journal.tidied();
+    await recording.journal.cleanupDone();
     const files = await recording.files();
     const stats = await Promise.all(files.map((file) => stat(join(folder, file))));
     sizes.push(stats.reduce((sum, { size }) => sum + size, 0));

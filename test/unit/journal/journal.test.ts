@@ -87,7 +87,7 @@ describe('a segment', () => {
     const recording = new Recording(await temporaryFolder()).begin();
     recording.nowMs += 86_400_000;
     recording.probe(900);
-    await recording.journal.tidied();
+    await recording.journal.cleanupDone();
     expect(await recording.files()).toEqual([
       '20260102T030405Z-nonce-a-0001.jsonl.gz',
       '20260102T030405Z-nonce-a-0002.jsonl',
@@ -105,7 +105,7 @@ describe('a segment', () => {
     await cp(join(killed.folder, left), join(folder, left));
     await appendFile(join(folder, left), '{"seq":6,"at');
     const next = new Recording(folder, { settings: settings('a', { nonce: 'two' }) }).begin();
-    await next.journal.tidied();
+    await next.journal.cleanupDone();
     expect(await next.files()).toEqual([
       '20260102T030405Z-one-0001.jsonl.gz',
       '20260102T030405Z-two-0001.jsonl',

@@ -20,7 +20,7 @@ async function recordedRun(nonce: string, hour = 0): Promise<Recording> {
   recording.begin().probes(30);
   await recording.journal.close();
   const next = new Recording(recording.folder, { settings: settings('b', { nonce: 'next' }) });
-  await next.journal.tidied();
+  await next.journal.cleanupDone();
   await next.journal.close();
   for (const file of await recording.files()) {
     if (file.includes('next')) await rm(join(recording.folder, file));

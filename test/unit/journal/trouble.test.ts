@@ -118,7 +118,7 @@ describe('a disk that is full', () => {
     const before = await seqsIn(recording.folder);
     expect(before.length).toBeGreaterThan(20);
     // Old segments are compressed in the background, and that may lack room as well, or make some.
-    await recording.journal.tidied();
+    await recording.journal.cleanupDone();
     for (const file of await recording.files()) await rm(join(recording.folder, file));
     recording.nowMs += 30_000;
     recording.probe(901);

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { EtcdLog } from '../../../src/etcd/process/etcd-log.ts';
 import { readPidFile, writePidFile } from '../../../src/etcd/process/pid-file.ts';
 import { RunningEtcd } from '../../../src/etcd/process/running-etcd.ts';
-import { adopted } from '../../../src/member/discreet-etcd.ts';
+import { wrapAdoptedEtcd } from '../../../src/member/discreet-etcd.ts';
 import { nodeOn } from '../node/scripted-host.ts';
 
 test('S2: an adopted etcd reports whether its data still needs to be compared', async () => {
@@ -21,10 +21,10 @@ test('S2: an adopted etcd reports whether its data still needs to be compared', 
     const childExit = new Promise<never>(() => undefined);
     const etcd = new RunningEtcd({ stateDir, record, log: new EtcdLog(stateDir), childExit });
     onTestFinished(() => etcd.release());
-    return adopted({ kind: 'adopted', etcd, args: [] }, config);
+    return wrapAdoptedEtcd({ kind: 'adopted', etcd, args: [] }, config);
   };
   const first = await adopt();
   expect(first).toMatchObject({ isUncompared: true });
-  await first.noteCompared?.();
+  await first.recordCompared?.();
   expect(await adopt()).not.toHaveProperty('isUncompared');
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { compareMembers } from '../../../src/member/compare-members.ts';
-import { membersKnownTo } from '../../../src/runtime/cadence.ts';
+import { knownClientUrls } from '../../../src/runtime/cadence.ts';
 import { clientUrlOf, member, peer, status } from '../../support/builders.ts';
 import { ChartRun, prepared } from '../../support/chart-run.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
@@ -18,7 +18,10 @@ test('a standby node compares the members of the running cluster', async () => {
   const standby = new ChartRun()
     .done('prepare', prepared())
     .send({ type: 'gossip.changed', atMs: 0, peers });
-  const compared = await compareMembers(scriptedPool(...serving), membersKnownTo(standby.snapshot));
+  const compared = await compareMembers(
+    scriptedPool(...serving),
+    knownClientUrls(standby.snapshot),
+  );
   expect(compared).toMatchObject({ members: [{ name: 'b' }, { name: 'c' }], differences: [] });
 });
 

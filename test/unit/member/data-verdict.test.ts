@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { dataVerdicts } from '../../../src/member/data-verdict.ts';
-import type { DisputeMemory } from '../../../src/runtime/host.ts';
+import type { DisputeStore } from '../../../src/runtime/host.ts';
 import { clientUrlOf, member, status } from '../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
 import { runningEtcd } from '../node/scripted-host.ts';
@@ -31,12 +31,12 @@ function lateComparison(
     }),
   );
   let nowMs = 0;
-  const noteCompared = vi.fn(async () => undefined);
+  const recordCompared = vi.fn(async () => undefined);
   const resources = {
     own: scriptedEndpoint(clientUrlOf('a'), {}),
     endpoints: scriptedPool(...endpoints),
     clock: { nowMs: () => nowMs } as never,
-    etcd: { ...runningEtcd, noteCompared },
+    etcd: { ...runningEtcd, recordCompared },
     hasYetToCompare: true,
     host: { dispute },
   };
@@ -47,20 +47,20 @@ function lateComparison(
     await new Promise((done) => setImmediate(done));
     return { ...verdictAt(serving), goesOn: resources.hasYetToCompare };
   };
-  return { look, hashes, noteCompared, dispute };
+  return { look, hashes, recordCompared, dispute };
 }
 
 test('S2: a late comparison finishes once a majority reports the same hash', async () => {
-  const { look, hashes, noteCompared } = lateComparison({ a: 7, b: null, c: null });
+  const { look, hashes, recordCompared } = lateComparison({ a: 7, b: null, c: null });
   for (let count = 0; count < 20; count += 1) {
     expect(await look(3_600_000), 'nothing was compared').toEqual({ goesOn: true });
   }
   hashes['b'] = 8;
   expect(await look(3_600_000)).toEqual({ dataVerdict: { kind: 'disputed' }, goesOn: true });
-  expect(noteCompared).not.toHaveBeenCalled();
+  expect(recordCompared).not.toHaveBeenCalled();
   hashes['c'] = 7;
   expect(await look(3_600_000)).toMatchObject({ goesOn: false });
-  expect(noteCompared, 'for the next e2d').toHaveBeenCalledOnce();
+  expect(recordCompared, 'for the next e2d').toHaveBeenCalledOnce();
 });
 
 test('S2: a member that was sent the leader’s database does not count in outvoting another', async () => {
@@ -85,7 +85,7 @@ test('S2: a member that was sent the leader’s database does not confirm the le
   expect(await look(0)).toMatchObject({ dataVerdict: { copies: ['c'] }, goesOn: true });
 });
 
-function memory(): DisputeMemory {
+function memory(): DisputeStore {
   let known: readonly string[] | null = null;
   return {
     read: async () => known,

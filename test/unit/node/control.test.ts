@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { askNode } from '../../../src/cli/client/control-client.ts';
 import { controlSocketOf } from '../../../src/config/paths.ts';
-import { markPlaceOf, writeMark } from '../../../src/disk/machine-mark.ts';
+import { markerLocationOf, writeMachineMarker } from '../../../src/disk/machine-mark.ts';
 import { E2dError } from '../../../src/errors/e2d-error.ts';
 import { createLog } from '../../../src/log/create-log.ts';
 import { NodeControl } from '../../../src/node/control.ts';
@@ -42,7 +42,7 @@ test('a node answers while it waits to start, and then keeps its socket and port
   expect(await get('/metrics')).toEqual([200, expect.stringMatching(/^e2d_waiting 1$/m)]);
 
   const { ino } = await stat(controlSocketOf(config.stateDir));
-  await control.takeStateDir(config.stateDir);
+  await control.lockStateDir(config.stateDir);
   await control.serve(config, { status: () => degraded }, { standsNow: async () => true });
   expect(await ask('status')).toEqual(degraded);
   expect((await stat(controlSocketOf(config.stateDir))).ino).toBe(ino);
@@ -58,7 +58,7 @@ test('S1: writes nothing where a disk is missing, and commands and HTTP still an
   });
   vi.stubEnv('STATE_DIRECTORY', join(folder, 'machine'));
   onTestFinished(() => void vi.unstubAllEnvs());
-  await writeMark(markPlaceOf(config), { mountPoint: config.dataDir });
+  await writeMachineMarker(markerLocationOf(config), { mountPoint: config.dataDir });
   const control = new NodeControl(createLog({ level: 'fatal', format: 'json' }));
   onTestFinished(() => control.close());
   await control.waitFor({ sentence: 'a disk is missing.' }, config);
@@ -80,10 +80,10 @@ test('commands report why a node exited, until it is started again', async () =>
   const ask = () => askNode(controlSocketOf(folder), { method: 'status' }, { timeoutMs: 1 });
   const ending = async (thrown: unknown) => {
     const control = new NodeControl(createLog({ level: 'fatal', format: 'json' }));
-    await control.leaveWord(new Error('of a folder that another e2d has'));
-    await control.takeStateDir(folder);
+    await control.recordExit(new Error('of a folder that another e2d has'));
+    await control.lockStateDir(folder);
     await expect(ask()).rejects.toThrow(/: the control socket .* does not exist/);
-    await control.leaveWord(thrown);
+    await control.recordExit(thrown);
     await control.close();
   };
   await ending(new E2dError('The data is of another machine.', { code: 'E2D_REFUSED' }));

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { serveHttp } from '../../../src/node/http-server.ts';
-import type { Standing } from '../../../src/node/stands-now.ts';
+import type { EtcdCondition } from '../../../src/node/stands-now.ts';
 import { degraded } from '../cli/status-example.ts';
 
 const [own, other] = degraded.members;
@@ -15,7 +15,7 @@ const etcd = { ...degraded.etcd, memberId: own.id };
 async function answers(
   over: Partial<StatusReport>,
   paths: readonly string[],
-  standsNow = async (_: Standing) => true,
+  standsNow = async (_: EtcdCondition) => true,
 ) {
   const report = { ...degraded, etcd, ...over };
   const node = { status: () => report, standsNow };
@@ -37,8 +37,8 @@ test('/leader uses the local etcd’s view, not the cached member list', async (
 });
 
 test('S24: a load balancer check passes only if etcd confirms it at that moment', async () => {
-  const asked: Standing[] = [];
-  const deny = async (standing: Standing) => {
+  const asked: EtcdCondition[] = [];
+  const deny = async (standing: EtcdCondition) => {
     asked.push(standing);
     return standing !== 'leads';
   };
@@ -48,9 +48,12 @@ test('S24: a load balancer check passes only if etcd confirms it at that moment'
 });
 
 test('/member passes once this etcd process has had quorum, even if it loses it', async () => {
-  const truths: Standing[] = ['answers'];
+  const truths: EtcdCondition[] = ['answers'];
   const report = { ...degraded, etcd: { ...etcd, pid: 7 } };
-  const node = { status: () => report, standsNow: async (one: Standing) => truths.includes(one) };
+  const node = {
+    status: () => report,
+    standsNow: async (one: EtcdCondition) => truths.includes(one),
+  };
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, node);
   onTestFinished(close);
   const ask = async () => (await fetch(`http://${address}/member`)).status;

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { commands } from '../../../src/cli/commands.ts';
 import { fromFile } from '../../../src/config/config-file.ts';
-import { openFindings } from '../../../src/config/given.ts';
+import { createFindings } from '../../../src/config/given.ts';
 import { optionNames, optionOf } from '../../../src/config/options.ts';
 import { licences } from '../../../src/packaging/licences.ts';
 import { manPage } from '../../../src/packaging/man-page.ts';
@@ -12,7 +12,7 @@ import { productionPackages } from '../../supply-chain/lock-file.ts';
 const text = optionsFile({ 'data-dir': '/srv/etcd' });
 
 test('a new options file sets only the paths, and has all other options as comments', () => {
-  const findings = openFindings();
+  const findings = createFindings();
   const given = fromFile('e2d.yaml', text, findings);
   expect(findings.problems).toEqual([]);
   expect(given.map(({ option, text }) => [option, text])).toEqual([['data-dir', '/srv/etcd']]);
@@ -20,7 +20,7 @@ test('a new options file sets only the paths, and has all other options as comme
 });
 
 test('the options file lists every option, and each is valid when uncommented', () => {
-  const findings = openFindings();
+  const findings = createFindings();
   const given = fromFile('e2d.yaml', text.replaceAll(/^#(?=[a-z])/gm, ''), findings);
   expect(findings.problems).toEqual([]);
   const known = optionNames.filter((name) => !optionOf(name).notInFile);
@@ -42,7 +42,9 @@ test('the man page has every command and option, and causes no groff warning', (
 });
 
 test('the man page describes a flag that only shares its name with a node option', () => {
-  const sections = manPage(commands, '1.2.3').replaceAll('\\-', '-').split(/^\.S[SH] /m);
+  const sections = manPage(commands, '1.2.3')
+    .replaceAll('\\-', '-')
+    .split(/^\.S[SH] /m);
   const sectionOf = (name: string) => sections.find((one) => one.startsWith(`"e2d ${name}"`));
   expect(sectionOf('pki init')).toContain('\\fB--name\\fR');
   expect(sectionOf('pki init')).not.toMatch(/^Node options:.* name[,.]/m);

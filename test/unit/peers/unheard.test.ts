@@ -6,9 +6,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import { describeEvent } from '../../../src/journal/replay/event-words.ts';
 import { createObservers } from '../../../src/node/observers.ts';
-import { askUnheard$ } from '../../../src/peers/unheard.ts';
+import { probePeerlessEtcds$ } from '../../../src/peers/unheard.ts';
 import { unheardFile } from '../../../src/peers/unheard-file.ts';
-import type { UnheardEtcd } from '../../../src/runtime/host.ts';
+import type { UngossipedEtcd } from '../../../src/runtime/host.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 
 const url = 'http://10.0.0.4:2379';
@@ -16,14 +16,14 @@ const url = 'http://10.0.0.4:2379';
 /** A node that gets no gossip from the addresses in `silent`, and probes them for etcd. */
 function asking({ own, clusterId }: { own: string | null; clusterId: string }) {
   const silent: string[] = [];
-  const unheard = new Map<string, UnheardEtcd | null>();
+  const unheard = new Map<string, UngossipedEtcd | null>();
   const written: (readonly string[])[] = [];
   const etcd = { isUp: true };
   const status = async () => {
     if (etcd.isUp) return { clusterId };
     throw new Error('connection refused');
   };
-  const write = async (etcds: ReadonlyMap<string, UnheardEtcd>) => {
+  const write = async (etcds: ReadonlyMap<string, UngossipedEtcd>) => {
     written.push([...etcds.keys()]);
   };
   const resources = {
@@ -37,7 +37,7 @@ function asking({ own, clusterId }: { own: string | null; clusterId: string }) {
     endpoints: { at: () => ({ status }) },
   } as unknown as NodeResources;
   const node = { silent, unheard, written, etcd, rounds: 0 };
-  const subscription = askUnheard$(resources).subscribe(() => {
+  const subscription = probePeerlessEtcds$(resources).subscribe(() => {
     node.rounds += 1;
   });
   onTestFinished(() => subscription.unsubscribe());

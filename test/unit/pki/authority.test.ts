@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
   type Authority,
-  createAuthority,
+  createCa,
   type IssueOptions,
   type KeyPair,
   openAuthority,
@@ -34,7 +34,7 @@ function read(pem: string) {
 }
 
 async function make(algorithm: 'ecdsa-p256' | 'rsa-2048' = 'ecdsa-p256', at = now) {
-  return createAuthority({ algorithm, commonName: 'e2d-ca', lifetimeMs, now: at });
+  return createCa({ algorithm, commonName: 'e2d-ca', lifetimeMs, now: at });
 }
 
 function refusal(code: string, message: RegExp) {

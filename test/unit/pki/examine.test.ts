@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { type Examination, examine, examineAuthorities } from '../../../src/pki/examine.ts';
+import {
+  type CertificateCheck,
+  checkCaBundle,
+  checkCertificate,
+} from '../../../src/pki/examine.ts';
 import { CertificateAuthority, type KeyPair } from '../../support/certificates.ts';
 
 const now = new Date('2026-06-01T12:00:00Z');
@@ -12,7 +16,7 @@ const good = root.issue('etcd server', ['10.0.0.1', '127.0.0.1'], {
   ...life,
 });
 
-function files(pair: KeyPair, bundle: string): Examination {
+function files(pair: KeyPair, bundle: string): CertificateCheck {
   return {
     certificate: { path: '/etc/s.crt', pem: pair.certificate },
     key: { path: '/etc/s.key', pem: pair.key },
@@ -26,15 +30,15 @@ function files(pair: KeyPair, bundle: string): Examination {
 const base = files(good, root.certificate);
 
 /** `code: sentence` of each flaw. */
-function told(request: Examination): readonly string[] {
-  return examine(request).map(({ code, sentence }) => `${code}: ${sentence}`);
+function told(request: CertificateCheck): readonly string[] {
+  return checkCertificate(request).map(({ code, sentence }) => `${code}: ${sentence}`);
 }
 
 describe('finds no flaw', () => {
   const chained = new CertificateAuthority('between', { ...life, below: root });
   const below = chained.issue('peer', ['10.0.0.1'], life);
 
-  test.each<[string, Examination]>([
+  test.each<[string, CertificateCheck]>([
     ['with a plain pair', base],
     ['without a key or CAs to check against', { ...base, key: undefined, authorities: undefined }],
     ['with a bundle of two CAs', files(good, other.certificate + root.certificate)],
@@ -65,7 +69,7 @@ describe('each flaw has its own message', () => {
   const oldRoot = new CertificateAuthority('root', { from: minute(-90), to: minute(-1) });
   const below = new CertificateAuthority('between', { ...life, below: root });
 
-  test.each<[Examination, string]>([
+  test.each<[CertificateCheck, string]>([
     [
       { ...base, certificate: pem('') },
       'no-certificate: The file /etc/s.crt contains no certificate.',
@@ -149,13 +153,13 @@ describe('each flaw has its own message', () => {
     ],
   ])('%#', (request, sentence) => {
     expect(told(request)).toEqual([sentence]);
-    expect(examine(request)[0]?.remedy).toMatch(/^[A-Z].*\.$/);
+    expect(checkCertificate(request)[0]?.remedy).toMatch(/^[A-Z].*\.$/);
   });
 
   test('and all flaws are reported at once', () => {
     const pair = other.issue('x', [], { ...life, to: minute(-1), usages: ['server'] });
     const request = files({ ...pair, key: root.key }, root.certificate);
-    expect(examine(request).map(({ code }) => code)).toEqual([
+    expect(checkCertificate(request).map(({ code }) => code)).toEqual([
       'key-mismatch',
       'expired',
       'unknown-authority',
@@ -167,9 +171,7 @@ describe('each flaw has its own message', () => {
 
 describe('a CA bundle', () => {
   const flaws = (pem: string) =>
-    examineAuthorities({ path: '/etc/ca.crt', pem }).map(
-      ({ code, sentence }) => `${code}: ${sentence}`,
-    );
+    checkCaBundle({ path: '/etc/ca.crt', pem }).map(({ code, sentence }) => `${code}: ${sentence}`);
 
   test('may hold several CAs, including an expired one', () => {
     const old = new CertificateAuthority('old', { from: minute(-90), to: minute(-1) });

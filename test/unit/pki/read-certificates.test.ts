@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { examine } from '../../../src/pki/examine.ts';
+import { checkCertificate } from '../../../src/pki/examine.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { cpuTimer } from '../../support/cpu-time.ts';
@@ -103,9 +103,12 @@ test('more than 64 certificates are refused unparsed, and 64 are checked quickly
   const leaf = authority.issue('leaf', ['10.0.0.5']).certificate;
   const chain = { path: '/chain.crt', pem: `${leaf}${all(63)}` };
   const asked = { purposes: [], hosts: [], now: new Date() };
-  const flaws = examine({ certificate: chain, authorities: bundle, ...asked });
+  const flaws = checkCertificate({ certificate: chain, authorities: bundle, ...asked });
   expect(flaws).toEqual([]);
-  const tooMany = examine({ certificate: { ...chain, pem: `${chain.pem}${leaf}` }, ...asked });
+  const tooMany = checkCertificate({
+    certificate: { ...chain, pem: `${chain.pem}${leaf}` },
+    ...asked,
+  });
   expect(tooMany.map(({ sentence }) => sentence)).toEqual([
     'Cannot use /chain.crt: The file contains 65 certificates, and the limit is 64.',
   ]);

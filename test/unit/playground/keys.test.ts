@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { keysOf } from '../../../src/playground/keys.ts';
+import { parseKeys } from '../../../src/playground/keys.ts';
 
 const esc = '\u001b';
 
@@ -18,11 +18,11 @@ describe('keys', () => {
     [esc, { kind: 'other' }],
     [`${esc}[5~`, { kind: 'other' }],
   ])('%j', (text, key) => {
-    expect(keysOf(text)).toEqual([key]);
+    expect(parseKeys(text)).toEqual([key]);
   });
 
   test('several keys can arrive at once', () => {
-    expect(keysOf(`2${esc}[Bp${esc}[Aq`).map(({ kind }) => kind)).toEqual([
+    expect(parseKeys(`2${esc}[Bp${esc}[Aq`).map(({ kind }) => kind)).toEqual([
       'select',
       'move',
       'hurt',
@@ -32,6 +32,6 @@ describe('keys', () => {
   });
 
   test('a truncated escape sequence does not swallow other keys', () => {
-    expect(keysOf(`q${esc}[`).map(({ kind }) => kind)).toEqual(['quit', 'other']);
+    expect(parseKeys(`q${esc}[`).map(({ kind }) => kind)).toEqual(['quit', 'other']);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { fromLog } from '../../../src/playground/log-news.ts';
+import { describeLogLine } from '../../../src/playground/log-news.ts';
 
-const told = (entry: object) => fromLog(JSON.stringify({ level: 'info', ...entry }));
+const told = (entry: object) => describeLogLine(JSON.stringify({ level: 'info', ...entry }));
 
 describe('a log line becomes a message', () => {
   test('for a decision to act, with its path and rule', () => {
@@ -56,6 +56,6 @@ describe('a log line becomes a message', () => {
     ['a line that is not JSON', 'Error: no'],
     ['JSON that is not a log entry', '[1]'],
   ])('but not for %s', (_, line) => {
-    expect(fromLog(line)).toBeNull();
+    expect(describeLogLine(line)).toBeNull();
   });
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { renderPlayground } from '../../../src/playground/render.ts';
-import { inWords } from '../../../src/playground/render-nodes.ts';
+import { splitState } from '../../../src/playground/render-nodes.ts';
 import { nodeView, wiped } from './view-example.ts';
 
 const wide = { columns: 100, rows: 30, colour: false };
@@ -126,5 +126,5 @@ test.each([
     'recording',
   ],
 ])('the state %s is "%s" and "%s"', (state, first, rest) => {
-  expect(inWords(state)).toEqual([first, rest]);
+  expect(splitState(state)).toEqual([first, rest]);
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { DowngradeRequest, ReportedVersions } from '../../../src/etcd/client/endpoint.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
-import { endDowngrade, lowerStorage } from '../../../src/rolling-restart/downgrade.ts';
+import { cancelDowngrade, lowerStorage } from '../../../src/rolling-restart/downgrade.ts';
 import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
 
 const waiting = { clock: systemClock, signal: new AbortController().signal };
@@ -73,12 +73,12 @@ test('cancelling is not an error if no downgrade is in progress', async () => {
   const etcd = scriptedEndpoint('http://a', {
     downgrade: () => Promise.reject(new EtcdFault('not-found', 'no inflight downgrade job')),
   });
-  await expect(endDowngrade(etcd, {})).resolves.toBeUndefined();
+  await expect(cancelDowngrade(etcd, {})).resolves.toBeUndefined();
 });
 
 test('retries the cancellation, because etcd 3.5 cancels without responding', async () => {
   const answers = [new EtcdFault('deadline', 'no answer'), new EtcdFault('not-found', 'none')];
   const downgrade = () => Promise.reject(answers.shift());
-  await endDowngrade(scriptedEndpoint('http://a', { downgrade }), {});
+  await cancelDowngrade(scriptedEndpoint('http://a', { downgrade }), {});
   expect(answers).toEqual([]);
 });

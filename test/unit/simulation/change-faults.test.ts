@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
 import type { DriverEntry } from '../../../src/runtime/driver.ts';
 import { changeLogWritersIn } from '../../../src/simulation/change-faults.ts';
-import type { Life } from '../../../src/simulation/life.ts';
+import type { SimulatedE2dProcess } from '../../../src/simulation/life.ts';
 import { changingWorld } from './changing-world.ts';
 import { answerOf, clientOf, machineAt, memberIdOf, storeOf } from './checkers/run-world.ts';
 
@@ -79,7 +79,7 @@ test('the change log does not continue from a snapshot of a rolled-back history'
 
 test('a node that resumes continuous backup uploads what is pending, then idles', async () => {
   const storings: string[] = [];
-  const stepped = ({ machine }: Life, { event }: DriverEntry) => {
+  const stepped = ({ machine }: SimulatedE2dProcess, { event }: DriverEntry) => {
     if (!event.type.endsWith('.storeChanges')) return;
     // A busy loop of steps would stop virtual time, so the test would never end.
     if (storings.push(machine.name) === 50) machine.killE2d();

@@ -1,8 +1,8 @@
-import { StoredChanges } from '../../../src/simulation/checkers/stored-changes.ts';
-import { TrueState } from '../../../src/simulation/checkers/true-state.ts';
+import { ChangeLogChecker } from '../../../src/simulation/checkers/stored-changes.ts';
+import { RestoredStateChecker } from '../../../src/simulation/checkers/true-state.ts';
 import type { WorldEvent } from '../../../src/simulation/events.ts';
 import { type FaultKind, inject } from '../../../src/simulation/faults.ts';
-import type { SnapshotDraft, World, WorldWatcher } from '../../../src/simulation/world.ts';
+import type { SnapshotSettings, World, WorldWatcher } from '../../../src/simulation/world.ts';
 import { answerOf, clientOf, emptyWorld, loseAll, machineAt } from './checkers/run-world.ts';
 
 type Chosen = Extract<WorldEvent, { readonly kind: 'chosen' }>;
@@ -12,7 +12,7 @@ interface Options extends Partial<WorldWatcher> {
   readonly delayMs?: number;
 }
 
-const snapshots: SnapshotDraft = {
+const snapshots: SnapshotSettings = {
   intervalMs: 5_000,
   restorePolicy: 'auto',
   verifyIntervalMs: null,
@@ -24,7 +24,7 @@ const snapshots: SnapshotDraft = {
 export async function changingWorld({ size = 1, delayMs = 1_000, ...watcher }: Options = {}) {
   const chosen: Chosen[] = [];
   const world = (): World => run.world;
-  const [state, stored] = [new TrueState(world), new StoredChanges(world)];
+  const [state, stored] = [new RestoredStateChecker(world), new ChangeLogChecker(world)];
   const happened = (event: WorldEvent) => void (event.kind === 'chosen' && chosen.push(event));
   const changes = { delayMs, fullIntervalMs: 86_400_000 };
   const run = emptyWorld([state, stored, { happened }, watcher], {

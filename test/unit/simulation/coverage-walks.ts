@@ -1,6 +1,6 @@
 import type { CertificateReading } from '../../../machines/certificates/facts.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
-import { electorateOf } from '../../../machines/quorum.ts';
+import { votersKeyOf } from '../../../machines/quorum.ts';
 import {
   acknowledgedBootstrapRun,
   bound,
@@ -339,7 +339,7 @@ const lastTaken = { kind: 'taken', id: 's1', revision: 9, storedBytes: 1, atMs: 
 function replacing(): ChartRun {
   const continuous = { ...snapshots, backupDelayMs: 5_000, fullIntervalMs: 86_400_000 };
   const run = settledVoter(settings('a', { snapshots: continuous })).elapse('snapshotPause');
-  const electorate = electorateOf(run.context.observation?.members ?? []);
+  const electorate = votersKeyOf(run.context.observation?.members ?? []);
   const changes = {
     snapshotId: 's1',
     revision: 9,

@@ -4,10 +4,10 @@ import { rules } from '../../../machines/rules.ts';
 import { firstStep, nextStep } from '../../../machines/runtime/step.ts';
 import {
   Coverage,
-  countMarks,
   guardNames,
-  markedCharts,
+  instrumentedCharts,
   stateNames,
+  transitionCounter,
   transitionNames,
 } from '../../../src/simulation/coverage.ts';
 import { faultKinds } from '../../../src/simulation/faults.ts';
@@ -16,12 +16,12 @@ import { checkedWalks, walks } from './coverage-walks.ts';
 /** What the walks reach, by the names of the page. */
 function walked(): Coverage {
   const coverage = new Coverage();
-  const machines = markedCharts(coverage);
+  const machines = instrumentedCharts(coverage);
   for (const walk of Object.values(walks)) {
     const run = walk();
     let { snapshot } = firstStep(run.context.settings, machines);
     for (const event of run.events)
-      ({ snapshot } = nextStep(snapshot, event, countMarks(coverage)));
+      ({ snapshot } = nextStep(snapshot, event, transitionCounter(coverage)));
   }
   return coverage;
 }

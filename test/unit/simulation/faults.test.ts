@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { changeKinds } from '../../../src/simulation/change-faults.ts';
 import { diskKinds } from '../../../src/simulation/disk-faults.ts';
 import { type Fault, type FaultKind, faultKinds, inject } from '../../../src/simulation/faults.ts';
-import { lastingKinds } from '../../../src/simulation/lasting-faults.ts';
+import { persistentFaultKinds } from '../../../src/simulation/lasting-faults.ts';
 import { neighbourKinds } from '../../../src/simulation/neighbour-faults.ts';
-import { orderKinds } from '../../../src/simulation/order-faults.ts';
+import { requestFaultKinds } from '../../../src/simulation/order-faults.ts';
 import type { World } from '../../../src/simulation/world.ts';
 import {
   emptyWorld,
@@ -37,7 +37,13 @@ const grave: readonly FaultKind[] = [
 ];
 /** These have tests of their own. */
 const elsewhere: readonly FaultKind[] = [
-  ...[...diskKinds, ...neighbourKinds, ...lastingKinds, ...orderKinds, ...changeKinds],
+  ...[
+    ...diskKinds,
+    ...neighbourKinds,
+    ...persistentFaultKinds,
+    ...requestFaultKinds,
+    ...changeKinds,
+  ],
   'authority-change',
   'tls-migration',
   'database-damaged',

@@ -1,15 +1,21 @@
 import { expect, test } from 'vitest';
 import { inject } from '../../../src/simulation/faults.ts';
-import type { OrderKind } from '../../../src/simulation/order-faults.ts';
+import type { RequestFaultKind } from '../../../src/simulation/order-faults.ts';
 import { settledWorld, type WorldRun } from './checkers/run-world.ts';
 
-const order = (kind: OrderKind) => ({ kind, atMs: 0, forMs: 1_000, machines: [1], strength: 0.3 });
+const order = (kind: RequestFaultKind) => ({
+  kind,
+  atMs: 0,
+  forMs: 1_000,
+  machines: [1],
+  strength: 0.3,
+});
 
 function members({ world }: WorldRun): number {
   return [...world.etcd.clusters().values()].at(-1)?.members.length ?? 0;
 }
 
-test.each<[OrderKind, number]>([
+test.each<[RequestFaultKind, number]>([
   ['size-ordered', 1],
   ['member-leaves', 2],
 ])('%s removes members, and all return once the fault ends', async (kind, fewer) => {

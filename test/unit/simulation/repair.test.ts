@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Fault, inject } from '../../../src/simulation/faults.ts';
-import { forgetCluster } from '../../../src/simulation/operator/actions.ts';
+import { clearClusterState } from '../../../src/simulation/operator/actions.ts';
 import { isOneHealthyCluster, repair } from '../../../src/simulation/repair.ts';
 import { emptyWorld, loseAll, machineAt, settledWorld } from './checkers/run-world.ts';
 
@@ -94,7 +94,7 @@ test.each([
   const starts = world.machines.map((machine) => machine.powerOff());
   for (const machine of world.machines) machine.disk.wipe();
   for (const machine of world.machines.slice(0, 2)) {
-    forgetCluster(machine);
+    clearClusterState(machine);
     machine.tlsStep = 'done';
   }
   for (const start of starts) start();

@@ -1,13 +1,13 @@
 import { expect } from 'vitest';
 import { AcknowledgedWrites } from '../../../src/simulation/checkers/acknowledged-writes.ts';
 import type { Checker } from '../../../src/simulation/checkers/checker.ts';
-import { OneLineage } from '../../../src/simulation/checkers/one-lineage.ts';
-import { Restores } from '../../../src/simulation/checkers/restores.ts';
-import { Shutdowns } from '../../../src/simulation/checkers/shutdowns.ts';
+import { SingleLineageChecker } from '../../../src/simulation/checkers/one-lineage.ts';
+import { RestoreChecker } from '../../../src/simulation/checkers/restores.ts';
+import { ShutdownChecker } from '../../../src/simulation/checkers/shutdowns.ts';
 import { BackupRetentionChecker } from '../../../src/simulation/checkers/store-kept.ts';
-import { TrueState } from '../../../src/simulation/checkers/true-state.ts';
+import { RestoredStateChecker } from '../../../src/simulation/checkers/true-state.ts';
 import type { SimulatedMachine } from '../../../src/simulation/simulated-machine.ts';
-import type { ClusterDraft, SnapshotDraft, World } from '../../../src/simulation/world.ts';
+import type { ClusterSettings, SnapshotSettings, World } from '../../../src/simulation/world.ts';
 import { clientOf, emptyWorld, storeOf } from './checkers/run-world.ts';
 
 type Machines = readonly SimulatedMachine[];
@@ -21,13 +21,15 @@ export const runsEtcd = ({ etcd }: SimulatedMachine) => etcd?.isRunning === true
 
 /** A serving cluster with a backup store, a busy client on every member, and the data checkers. */
 export async function shutdownWorld(
-  draft: Partial<Omit<ClusterDraft, 'snapshots'>> = {},
-  snapshots: Partial<SnapshotDraft> = { changes: { delayMs: 5_000, fullIntervalMs: 86_400_000 } },
+  draft: Partial<Omit<ClusterSettings, 'snapshots'>> = {},
+  snapshots: Partial<SnapshotSettings> = {
+    changes: { delayMs: 5_000, fullIntervalMs: 86_400_000 },
+  },
 ) {
   const get = (): World => run.world;
   const checkers: readonly Checker[] = [
-    ...[new AcknowledgedWrites(), new OneLineage(), new Restores(get)],
-    ...[new BackupRetentionChecker(get), new TrueState(get), new Shutdowns(get)],
+    ...[new AcknowledgedWrites(), new SingleLineageChecker(), new RestoreChecker(get)],
+    ...[new BackupRetentionChecker(get), new RestoredStateChecker(get), new ShutdownChecker(get)],
   ];
   const run = emptyWorld(checkers, {
     onExit: 'stop-etcd',

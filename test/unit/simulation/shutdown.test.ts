@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { dataKey } from '../../../src/backup/catalogue/layout.ts';
-import { Shutdowns } from '../../../src/simulation/checkers/shutdowns.ts';
+import { ShutdownChecker } from '../../../src/simulation/checkers/shutdowns.ts';
 import type { SimulatedMachine } from '../../../src/simulation/simulated-machine.ts';
 import { clientOf, machineAt } from './checkers/run-world.ts';
 import { contextOf, runsEtcd, serves, shutdownWorld, timeoutMs } from './shutdown-world.ts';
@@ -263,7 +263,7 @@ describe('S29: old machines return', () => {
 test('the checker reports a shutdown record that lacks an acknowledged write', async () => {
   const run = await shutdownWorld({ size: 1 });
   await run.stop(run.old);
-  const checker = new Shutdowns(() => run.world);
+  const checker = new ShutdownChecker(() => run.world);
   const lineage = machineAt(run.world, 0).identity?.lineage ?? '';
   const key = `e2d.shutdown/${lineage}/00000001/record.json`;
   run.store.put(key, { kind: 'text', text: '{"revision":2,"raftIndex":9}' });

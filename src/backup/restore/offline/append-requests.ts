@@ -27,11 +27,11 @@ export async function appendRequests(
   if (name === undefined || more.length > 0)
     throw new Error('the WAL is not that of a newly restored member');
   const path = join(directory, name);
-  const { offset, crc, vote, ...end } = endOf(await readWritten(path));
+  const { offset, crc, vote, ...end } = walEndOf(await readWritten(path));
   const term = Math.max(1, end.term);
   const file = await open(path, 'r+');
   try {
-    const log = new LogWriter(file, offset, crc);
+    const log = new WalWriter(file, offset, crc);
     let index = end.index;
     for await (const request of requests) {
       index += 1;
@@ -53,20 +53,20 @@ export async function truncateWal(member: string, index: number): Promise<void> 
   const [directory, snapshots] = [join(member, 'wal'), join(member, 'snap')];
   const [name = ''] = await walNamesIn(directory);
   const written = await readWritten(join(directory, name));
-  const { term, vote } = endOf(written);
+  const { term, vote } = walEndOf(written);
   const records = [...recordsIn(written)];
   const metadata = records.find(({ type }) => type === recordTypes.metadata)?.data;
   const marker = records.findLast(({ type }) => type === recordTypes.snapshot)?.data;
-  const [old = ''] = (await readdir(snapshots)).filter((file) => file.endsWith('.snap'));
+  const [oldSnapshot = ''] = (await readdir(snapshots)).filter((file) => file.endsWith('.snap'));
   if (metadata === undefined || marker === undefined) throw new Error('its WAL has no header');
   await writeFile(
     join(snapshots, `${hexadecimal(term)}-${hexadecimal(index)}.snap`),
-    snapshotAt(index, await readFile(join(snapshots, old))),
+    snapshotAt(index, await readFile(join(snapshots, oldSnapshot))),
   );
-  await rm(join(snapshots, old));
+  await rm(join(snapshots, oldSnapshot));
   const file = await open(join(directory, name), 'w');
   try {
-    const log = new LogWriter(file, 0, 0);
+    const log = new WalWriter(file, 0, 0);
     await log.add(recordTypes.crc, Buffer.alloc(0));
     await log.add(recordTypes.metadata, metadata);
     // A snapshot is {Index = 1, Term = 2, ConfState = 3}. A state is {Term = 1, Vote = 2, Commit =
@@ -91,14 +91,14 @@ function snapshotAt(index: number, file: Buffer): Buffer {
   return message([1, crc32c(data, 0)], [2, data]);
 }
 
-function withField(whole: Buffer, field: number, value: number | Uint8Array): Buffer {
-  const fields = new Map<number, Field[1]>(readFields(whole));
+function withField(encoded: Buffer, field: number, value: number | Uint8Array): Buffer {
+  const fields = new Map<number, Field[1]>(readFields(encoded));
   return message(...fields.set(field, value));
 }
 
 const hexadecimal = (value: number) => value.toString(16).padStart(16, '0');
 
-function endOf(bytes: Buffer) {
+function walEndOf(bytes: Buffer) {
   let end = { offset: 0, crc: 0, vote: 0n, term: 0, index: 0 };
   for (const at of recordsIn(bytes)) {
     const fields = readFields(at.data);
@@ -114,12 +114,12 @@ function endOf(bytes: Buffer) {
 }
 
 /** Writes WAL records. Each checksum covers the record's data and all data before it. */
-class LogWriter {
+class WalWriter {
   readonly #file: FileHandle;
   #offset: number;
   #crc: number;
   #frames: Buffer[] = [];
-  #gatheredBytes = 0;
+  #bufferedBytes = 0;
 
   constructor(file: FileHandle, offset: number, crc: number) {
     this.#file = file;
@@ -131,15 +131,15 @@ class LogWriter {
     this.#crc = crc32c(data, this.#crc);
     const record = message([1, type], [2, this.#crc], [3, data]);
     const padding = -record.length & 7;
-    this.#frames.push(headOf(record, padding), record, paddings.subarray(0, padding));
-    this.#gatheredBytes += record.length;
-    if (this.#gatheredBytes >= blockBytes) await this.flush();
+    this.#frames.push(frameHeader(record, padding), record, paddings.subarray(0, padding));
+    this.#bufferedBytes += record.length;
+    if (this.#bufferedBytes >= blockBytes) await this.flush();
   }
 
   async flush(): Promise<void> {
     const block = Buffer.concat(this.#frames);
     this.#frames = [];
-    this.#gatheredBytes = 0;
+    this.#bufferedBytes = 0;
     // On an almost full disk, a write can be partial without an error.
     for (let done = 0; done < block.length; ) {
       done += (await this.#file.write(block, done, null, this.#offset + done)).bytesWritten;
@@ -151,9 +151,9 @@ class LogWriter {
 const paddings = Buffer.alloc(8);
 
 /** Records are padded to a multiple of eight bytes. The length prefix also encodes the padding. */
-function headOf(record: Buffer, padding: number): Buffer {
-  const head = Buffer.allocUnsafe(8);
-  head.writeUInt32LE(record.length, 0);
-  head.writeUInt32LE(padding === 0 ? 0 : (0x80 | padding) * 2 ** 24, 4);
-  return head;
+function frameHeader(record: Buffer, padding: number): Buffer {
+  const header = Buffer.allocUnsafe(8);
+  header.writeUInt32LE(record.length, 0);
+  header.writeUInt32LE(padding === 0 ? 0 : (0x80 | padding) * 2 ** 24, 4);
+  return header;
 }

@@ -1,5 +1,5 @@
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
-import { BrokenChain } from '../../chain/broken-chain.ts';
+import { BrokenChangeLogError } from '../../chain/broken-chain.ts';
 
 /** Hands out the changes that the database lacks, in order, and tracks how far the replay got. */
 export class ChangeFeed {
@@ -35,7 +35,7 @@ export class ChangeFeed {
       const { revision } = next.value;
       if (revision <= this.revision) continue;
       if (revision !== this.revision + 1) {
-        throw replayFailed(`revision ${revision} follows ${this.revision}`, this.revision);
+        throw replayFailedError(`revision ${revision} follows ${this.revision}`, this.revision);
       }
       this.revision = revision;
       return next.value;
@@ -60,17 +60,21 @@ export class ChangeFeed {
   }
 }
 
-export function replayFailed(why: string, lastGoodRevision: number, cause?: unknown): BrokenChain {
+export function replayFailedError(
+  reason: string,
+  lastGoodRevision: number,
+  cause?: unknown,
+): BrokenChangeLogError {
   const isKnown = lastGoodRevision > 0;
   const where = isKnown ? ` past revision ${lastGoodRevision}` : '';
-  const message = `The change log cannot be replayed${where}: ${why.replace(/\.$/, '')}.`;
+  const message = `The change log cannot be replayed${where}: ${reason.replace(/\.$/, '')}.`;
   const remedy = isKnown
     ? `Restore with --to-revision ${lastGoodRevision}, or restore a later snapshot.`
     : 'Restore a snapshot alone, by its ID.';
-  return new BrokenChain(message, { lastGoodRevision, remedy, cause });
+  return new BrokenChangeLogError(message, { lastGoodRevision, remedy, cause });
 }
 
-export function mismatchAt(revision: number): BrokenChain {
-  const why = `revision ${revision} does not match the keys that were restored before it`;
-  return replayFailed(why, revision - 1);
+export function mismatchError(revision: number): BrokenChangeLogError {
+  const reason = `revision ${revision} does not match the keys that were restored before it`;
+  return replayFailedError(reason, revision - 1);
 }

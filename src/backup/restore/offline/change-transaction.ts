@@ -6,7 +6,7 @@ const transactionFields = { compare: 1, success: 2, failure: 3 };
 const operationFields = { put: 2, deleteRange: 3, transaction: 4 };
 const compareFields = { result: 1, key: 3, version: 4 };
 const greater = 1;
-const toLastKey = Buffer.of(0);
+const openRangeEnd = Buffer.of(0);
 
 /**
  * A transaction that does not match the database writes this key instead of its changes, and so do
@@ -48,10 +48,13 @@ export function deletesRange(events: readonly StoredEvent[]): boolean {
 }
 
 /** For each key that a revision deletes and then puts again, the position of the put. */
-type Recreated = ReadonlyMap<string, number>;
+type RecreatedKeys = ReadonlyMap<string, number>;
 
 /** Each key must have the version that it had before the original transaction wrote it. */
-function* conditionsOf(events: readonly StoredEvent[], recreatedAt: Recreated): Generator<Field> {
+function* conditionsOf(
+  events: readonly StoredEvent[],
+  recreatedAt: RecreatedKeys,
+): Generator<Field> {
   const [first] = events;
   if (first?.kind === 'delete') {
     // Deleting only missing keys would create no revision.
@@ -75,7 +78,7 @@ function* plainOperations(events: readonly StoredEvent[]): Generator<Buffer> {
  */
 function* overlappingOperations(
   events: readonly StoredEvent[],
-  recreatedAt: Recreated,
+  recreatedAt: RecreatedKeys,
 ): Generator<Buffer> {
   /** The last key that the current range has deleted, or null outside a range. */
   let covered: Uint8Array | null = null;
@@ -128,7 +131,7 @@ function putOf({ key, value, leaseId = '0' }: StoredEvent & { readonly kind: 'pu
 
 /** A `DeleteRangeRequest` is {key = 1, range_end = 2}. */
 function deletionOf(key: Uint8Array, isOpenRange = false): Buffer {
-  const range = isOpenRange ? message([1, key], [2, toLastKey]) : message([1, key]);
+  const range = isOpenRange ? message([1, key], [2, openRangeEnd]) : message([1, key]);
   return message([operationFields.deleteRange, range]);
 }
 

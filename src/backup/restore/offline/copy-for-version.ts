@@ -6,9 +6,9 @@ import { readDatabaseEnd } from '../../../etcd/data-dir/database-end.ts';
 import { readDatabaseLeases } from '../../../etcd/data-dir/database-leases.ts';
 import { copyKeys } from './copy-keys.ts';
 import { restoreScratch, scratchDatabase, startScratchEtcd } from './scratch-etcd.ts';
-import { makeScratchFolder } from './scratch-folder.ts';
+import { makeScratchDirectory } from './scratch-folder.ts';
 import { snapshotTool } from './snapshot-tool.ts';
-import { failed } from './tool-failure.ts';
+import { restoreFailedError } from './tool-failure.ts';
 
 export interface VersionRequest {
   /** The output of `Maintenance.Snapshot`: a database followed by its 32-byte SHA-256. */
@@ -39,44 +39,52 @@ export async function copyForVersion<T>(
   request: VersionRequest,
   work: (copy: CopiedDatabase) => Promise<T>,
 ): Promise<T> {
-  const folders: string[] = [];
-  const newFolder = async () => {
-    const folder = await makeScratchFolder(request.workDir);
-    folders.push(folder);
+  const directories: string[] = [];
+  const newDirectory = async () => {
+    const folder = await makeScratchDirectory(request.workDir);
+    directories.push(folder);
     return folder;
   };
   try {
-    const written = await rewriteForVersion(request, newFolder);
-    const copy = await raised(written.file, request, await newFolder());
-    return await work(await proven(copy, { ...written, request, folder: await newFolder() }));
+    const written = await rewriteForVersion(request, newDirectory);
+    const copy = await bumpDatabaseRevision(written.file, request, await newDirectory());
+    return await work(
+      await verifyCopy(copy, { ...written, request, folder: await newDirectory() }),
+    );
   } finally {
-    for (const folder of folders) await rm(folder, { recursive: true, force: true });
+    for (const folder of directories) await rm(folder, { recursive: true, force: true });
   }
 }
 
-interface Written {
+interface RewrittenDatabase {
   readonly file: string;
   readonly keys: number;
 }
 
 async function rewriteForVersion(
   { file, from, to, signal }: VersionRequest,
-  newFolder: () => Promise<string>,
-): Promise<Written> {
-  const [old, next] = [await newFolder(), await newFolder()];
-  const restoring = { binaries: from, folder: old, file, integrity: 'trailer', signal } as const;
-  const database = await restoreScratch(restoring);
+  newDirectory: () => Promise<string>,
+): Promise<RewrittenDatabase> {
+  const [sourceDir, targetDir] = [await newDirectory(), await newDirectory()];
+  const restoreOptions = {
+    binaries: from,
+    folder: sourceDir,
+    file,
+    integrity: 'trailer',
+    signal,
+  } as const;
+  const database = await restoreScratch(restoreOptions);
   // Read these first, because leases start to expire as soon as etcd serves.
   const { revision } = await readDatabaseEnd(database);
   const leases = await readDatabaseLeases(database);
-  const source = await startScratchEtcd({ binaries: from, folder: old, signal });
+  const source = await startScratchEtcd({ binaries: from, folder: sourceDir, signal });
   try {
     if (source.hasUsers) throw authEnabledCopyError(to.version);
-    const target = await startScratchEtcd({ binaries: to, folder: next, signal });
+    const target = await startScratchEtcd({ binaries: to, folder: targetDir, signal });
     try {
       const keys = await copyKeys({ from: source, to: target, revision, leases }, { signal });
       await target.end();
-      return { file: scratchDatabase(next), keys };
+      return { file: scratchDatabase(targetDir), keys };
     } finally {
       await target.stop();
     }
@@ -103,7 +111,7 @@ function authEnabledCopyError(version: string): E2dError {
  * S5: bumps the revision. etcd's tool cannot do this before 3.5.10, so the source version's tool is
  * used for such a target.
  */
-async function raised(
+async function bumpDatabaseRevision(
   file: string,
   { from, to, seenRevision, signal }: VersionRequest,
   folder: string,
@@ -114,9 +122,9 @@ async function raised(
   return restoreScratch({ binaries, folder, file, integrity: 'pages', bumpRevision, signal });
 }
 
-async function proven(
+async function verifyCopy(
   file: string,
-  parts: Written & { readonly request: VersionRequest; readonly folder: string },
+  parts: RewrittenDatabase & { readonly request: VersionRequest; readonly folder: string },
 ): Promise<CopiedDatabase> {
   const { folder } = parts;
   const { to, signal, seenRevision } = parts.request;
@@ -124,9 +132,9 @@ async function proven(
   const etcd = await startScratchEtcd({ binaries: to, folder, signal });
   try {
     const keys = (await etcd.countKeys()) ?? 0;
-    const isWhole = keys >= parts.keys && etcd.revision > seenRevision;
-    if (isWhole) return { file, revision: etcd.revision };
-    throw failed(
+    const isComplete = keys >= parts.keys && etcd.revision > seenRevision;
+    if (isComplete) return { file, revision: etcd.revision };
+    throw restoreFailedError(
       `The copy is incomplete: etcd ${to.version} serves ${keys} of ${parts.keys} keys at ` +
         `revision ${etcd.revision}.`,
     );

@@ -5,7 +5,7 @@ import type { CallOptions, LeaseId } from '../../../etcd/client/endpoint.ts';
 import { keepAlive } from '../../../etcd/client/keep-alive.ts';
 import { keyPages } from '../../../etcd/client/key-pages.ts';
 import type { ScratchEtcd } from './scratch-etcd.ts';
-import { failed } from './tool-failure.ts';
+import { restoreFailedError } from './tool-failure.ts';
 
 /** etcd's limit on operations in one transaction. */
 const mostKeys = 128;
@@ -22,13 +22,13 @@ export interface CopyRequest {
 }
 
 /** A key and its value, both arbitrary bytes. `lease` is 0 for a key without a lease. */
-interface Pair {
+interface KeyValue {
   readonly key: Buffer;
   readonly value: Buffer;
   readonly lease: LeaseId;
 }
 
-interface Copying extends CopyRequest {
+interface CopyContext extends CopyRequest {
   readonly bounds: CallOptions;
   /** The leases granted in `to` so far, with the time of each one's next renewal. */
   readonly dueMs: Map<LeaseId, number>;
@@ -43,32 +43,32 @@ export async function copyKeys(
   request: CopyRequest,
   { signal }: { readonly signal: AbortSignal },
 ): Promise<number> {
-  const end = new AbortController();
-  const until = anySignal([signal, end.signal]);
-  const bounds = { signal: until, timeoutMs: callTimeoutMs };
-  const copying = { ...request, bounds, dueMs: new Map<LeaseId, number>() };
+  const controller = new AbortController();
+  const copySignal = anySignal([signal, controller.signal]);
+  const bounds = { signal: copySignal, timeoutMs: callTimeoutMs };
+  const context = { ...request, bounds, dueMs: new Map<LeaseId, number>() };
   try {
-    const renewing = pollUntilAborted(() => renewDue(copying), systemClock, until);
-    return await Promise.race([copyAll(copying), renewing]);
+    const renewing = pollUntilAborted(() => renewDue(context), systemClock, copySignal);
+    return await Promise.race([copyAll(context), renewing]);
   } finally {
-    end.abort();
+    controller.abort();
   }
 }
 
-async function copyAll(copying: Copying): Promise<number> {
+async function copyAll(context: CopyContext): Promise<number> {
   let count = 0;
-  for await (const page of pagesOf(copying)) {
-    for (const { lease } of page) await grant(lease, copying);
-    await put(page, copying);
+  for await (const page of pagesOf(context)) {
+    for (const { lease } of page) await grant(lease, context);
+    await put(page, context);
     count += page.length;
   }
-  await renew([...copying.dueMs.keys()], copying);
+  await renew([...context.dueMs.keys()], context);
   return count;
 }
 
-function pagesOf({ from, revision, bounds }: Copying): AsyncGenerator<readonly Pair[]> {
+function pagesOf({ from, revision, bounds }: CopyContext): AsyncGenerator<readonly KeyValue[]> {
   const range = { range_end: Buffer.of(0), revision, serializable: true };
-  return keyPages<Pair>({
+  return keyPages<KeyValue>({
     read: async (key, limit) => {
       const request = { ...range, key, limit };
       return (await from.connection.local(({ kv }, call) => kv.range(request, call), bounds)).kvs;
@@ -78,7 +78,7 @@ function pagesOf({ from, revision, bounds }: Copying): AsyncGenerator<readonly P
   });
 }
 
-async function put(pairs: readonly Pair[], { to, bounds, dueMs }: Copying): Promise<void> {
+async function put(pairs: readonly KeyValue[], { to, bounds, dueMs }: CopyContext): Promise<void> {
   const success = pairs.map(({ key, value, lease }) => ({
     // A key can refer to a lease that expired long ago. etcd keeps such keys permanently.
     request_put: { key, value, lease: dueMs.has(lease) ? lease : '0' },
@@ -89,8 +89,8 @@ async function put(pairs: readonly Pair[], { to, bounds, dueMs }: Copying): Prom
   );
 }
 
-async function grant(id: LeaseId, copying: Copying): Promise<void> {
-  const { to, leases, bounds, dueMs } = copying;
+async function grant(id: LeaseId, context: CopyContext): Promise<void> {
+  const { to, leases, bounds, dueMs } = context;
   const seconds = leases.get(id);
   if (seconds === undefined || dueMs.has(id)) return;
   const request = { ID: id, TTL: seconds };
@@ -98,30 +98,32 @@ async function grant(id: LeaseId, copying: Copying): Promise<void> {
     ({ leaseClient }, call) => leaseClient.leaseGrant(request, call),
     bounds,
   );
-  noteRenewed(id, copying);
+  scheduleRenewal(id, context);
 }
 
-async function renewDue(copying: Copying): Promise<number> {
+async function renewDue(context: CopyContext): Promise<number> {
   const nowMs = systemClock.nowMs();
   await renew(
-    [...copying.dueMs].flatMap(([id, dueMs]) => (dueMs <= nowMs ? [id] : [])),
-    copying,
+    [...context.dueMs].flatMap(([id, dueMs]) => (dueMs <= nowMs ? [id] : [])),
+    context,
   );
   return renewEveryMs;
 }
 
-async function renew(ids: readonly LeaseId[], copying: Copying): Promise<void> {
+async function renew(ids: readonly LeaseId[], context: CopyContext): Promise<void> {
   if (ids.length === 0) return;
-  const left = await copying.to.connection.quorum(
+  const ttls = await context.to.connection.quorum(
     ({ leaseClient }, call) => keepAlive(leaseClient, ids, call),
-    copying.bounds,
+    context.bounds,
   );
-  if (left.some((seconds) => seconds <= 0)) {
-    throw failed('A lease expired while its keys were being copied: this machine is too slow.');
+  if (ttls.some((seconds) => seconds <= 0)) {
+    throw restoreFailedError(
+      'A lease expired while its keys were being copied: this machine is too slow.',
+    );
   }
-  for (const id of ids) noteRenewed(id, copying);
+  for (const id of ids) scheduleRenewal(id, context);
 }
 
-function noteRenewed(id: LeaseId, { leases, dueMs }: Copying): void {
+function scheduleRenewal(id: LeaseId, { leases, dueMs }: CopyContext): void {
   dueMs.set(id, systemClock.nowMs() + ((leases.get(id) ?? 0) * 1_000) / 3);
 }

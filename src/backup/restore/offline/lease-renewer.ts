@@ -32,12 +32,12 @@ export class LeaseRenewer {
     const { leases } = await this.#call(({ leaseClient }, call) => leaseClient.leaseLeases(call));
     const ids = leases.map(({ ID }) => ID).filter((id) => !this.#leases.isEmpty(id));
     for (const lease of await this.#renew(ids)) this.#leases.addExisting(lease);
-    const look = async () => {
+    const tick = async () => {
       // Renewals time out while etcd applies a large revision. The replay detects any expiry.
       await this.#renewDue(systemClock.nowMs()).catch(() => undefined);
       return checkEveryMs;
     };
-    pollUntilAborted(look, systemClock, this.#stopping.signal).catch(() => undefined);
+    pollUntilAborted(tick, systemClock, this.#stopping.signal).catch(() => undefined);
   }
 
   async grantIfMissing({ id, seconds }: Lease): Promise<void> {
@@ -46,8 +46,8 @@ export class LeaseRenewer {
         const request = { ID: id, TTL: seconds };
         await this.#call(({ leaseClient }, call) => leaseClient.leaseGrant(request, call));
         this.#schedule({ id, seconds });
-      } catch (problem) {
-        if (!(problem instanceof EtcdFault) || problem.code !== 'already-exists') throw problem;
+      } catch (error) {
+        if (!(error instanceof EtcdFault) || error.code !== 'already-exists') throw error;
         // It was left to expire. If it is too late to renew it, it is granted again.
         await this.#renew([id]);
       }

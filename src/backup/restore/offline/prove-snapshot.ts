@@ -5,7 +5,7 @@ import { textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import type { HashKv } from '../../taking/snapshot-source.ts';
 import { restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
-import { makeScratchFolder } from './scratch-folder.ts';
+import { makeScratchDirectory } from './scratch-folder.ts';
 import { isCorruptSnapshot } from './tool-failure.ts';
 
 export interface RestoreTestRequest {
@@ -22,7 +22,7 @@ export interface RestoreTestRequest {
   readonly clock: { nowMs(): number };
 }
 
-export interface Proof {
+export interface RestoreTestResult {
   readonly outcome: RestoreTestRecord['outcome'];
   /** Describes what was compared, or what was wrong. */
   readonly sentence: string;
@@ -34,62 +34,62 @@ export interface Proof {
   readonly tookMs: number;
 }
 
-type Finding = Omit<Proof, 'tookMs'>;
+type TestOutcome = Omit<RestoreTestResult, 'tookMs'>;
 
 /**
  * Runs a restore test: restores a snapshot into an isolated scratch etcd, compares its content with
  * the record, and cleans up. Rejects only if the test could not run, which says nothing about the
  * snapshot: `E2D_RESTORE_FAILED`, `E2D_SNAPSHOT_NEWER`, an `EtcdFault` or the signal's reason.
  */
-export async function proveSnapshot(request: RestoreTestRequest): Promise<Proof> {
+export async function proveSnapshot(request: RestoreTestRequest): Promise<RestoreTestResult> {
   const { workDir, signal, clock } = request;
   signal.throwIfAborted();
-  const begunMs = clock.nowMs();
-  const folder = await makeScratchFolder(workDir);
-  let finding: Finding;
+  const startedAtMs = clock.nowMs();
+  const folder = await makeScratchDirectory(workDir);
+  let result: TestOutcome;
   try {
-    finding = await proveIn(folder, request, begunMs);
-  } catch (problem) {
+    result = await testInDirectory(folder, request, startedAtMs);
+  } catch (error) {
     signal.throwIfAborted();
-    if (!isCorruptSnapshot(problem)) throw problem;
-    finding = failed(problem.message);
+    if (!isCorruptSnapshot(error)) throw error;
+    result = failedResult(error.message);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
-  return { ...finding, tookMs: clock.nowMs() - begunMs };
+  return { ...result, tookMs: clock.nowMs() - startedAtMs };
 }
 
-async function proveIn(
+async function testInDirectory(
   folder: string,
   request: RestoreTestRequest,
-  begunMs: number,
-): Promise<Finding> {
+  startedAtMs: number,
+): Promise<TestOutcome> {
   const { file, binaries, signal, clock } = request;
   const integrity = request.hasTrailer ? 'trailer' : 'pages';
   await restoreScratch({ binaries, folder, file, integrity, signal });
   const etcd = await startScratchEtcd({ binaries, folder, signal });
   try {
-    const servingMs = clock.nowMs() - begunMs;
-    return { ...(await examine(etcd, request)), servingMs };
+    const servingMs = clock.nowMs() - startedAtMs;
+    return { ...(await inspectRestored(etcd, request)), servingMs };
   } finally {
     await etcd.stop();
   }
 }
 
-async function examine(
+async function inspectRestored(
   etcd: ScratchEtcd,
   request: RestoreTestRequest,
-): Promise<Omit<Finding, 'servingMs'>> {
+): Promise<Omit<TestOutcome, 'servingMs'>> {
   const { revision } = etcd;
   const compared = await compare(etcd, request);
   const keys = await etcd.countKeys();
-  const held = keys === null ? 'key count unknown (authentication is enabled)' : `${keys} keys`;
-  const sentence = `Restored to revision ${revision}, ${held}; ${compared.sentence}.`;
+  const keysText = keys === null ? 'key count unknown (authentication is enabled)' : `${keys} keys`;
+  const sentence = `Restored to revision ${revision}, ${keysText}; ${compared.sentence}.`;
   return { outcome: compared.outcome, sentence, keys, revision };
 }
 
 /** `sentence` is the last clause of the message about the snapshot. */
-type Comparison = Pick<Proof, 'outcome' | 'sentence'>;
+type Comparison = Pick<RestoreTestResult, 'outcome' | 'sentence'>;
 
 async function compare(etcd: ScratchEtcd, request: RestoreTestRequest): Promise<Comparison> {
   const { hashKv: recorded, binaries } = request;
@@ -103,35 +103,36 @@ async function compare(etcd: ScratchEtcd, request: RestoreTestRequest): Promise<
   if (compactRevision > 0) await etcd.compact(compactRevision);
   const found = await hashAt(etcd, revision);
   if (found === 'compacted' || found.compactRevision !== compactRevision) {
-    const since = found === 'compacted' ? `beyond ${revision}` : `to ${found.compactRevision}`;
-    return incomparable(
-      `the data is compacted ${since}, but the hash was recorded with compaction at ` +
+    const compactedTo =
+      found === 'compacted' ? `beyond ${revision}` : `to ${found.compactRevision}`;
+    return inconclusiveResult(
+      `the data is compacted ${compactedTo}, but the hash was recorded with compaction at ` +
         `${compactRevision}`,
     );
   }
-  const its = `the hash at revision ${revision}`;
-  if (found.hash === hash) return { outcome: 'proven', sentence: `${its} matches` };
+  const subject = `the hash at revision ${revision}`;
+  if (found.hash === hash) return { outcome: 'proven', sentence: `${subject} matches` };
   // etcd versions differ in what compaction keeps of deleted keys, so their hashes can differ.
   return etcdVersion === binaries.version
-    ? { outcome: 'failed', sentence: `${its} is ${found.hash} instead of the recorded ${hash}` }
-    : incomparable(
+    ? { outcome: 'failed', sentence: `${subject} is ${found.hash} instead of the recorded ${hash}` }
+    : inconclusiveResult(
         `they differ, but so do the etcd versions (${binaries.version} now, ${etcdVersion} then)`,
       );
 }
 
-function incomparable(why: string): Comparison {
-  return { outcome: 'inconclusive', sentence: `the hashes cannot be compared: ${why}` };
+function inconclusiveResult(reason: string): Comparison {
+  return { outcome: 'inconclusive', sentence: `the hashes cannot be compared: ${reason}` };
 }
 
 async function hashAt(etcd: ScratchEtcd, revision: number): Promise<HashKv | 'compacted'> {
   try {
     return await etcd.hashKv(revision);
-  } catch (problem) {
-    if (textOf(problem).includes('revision has been compacted')) return 'compacted';
-    throw problem;
+  } catch (error) {
+    if (textOf(error).includes('revision has been compacted')) return 'compacted';
+    throw error;
   }
 }
 
-function failed(sentence: string): Finding {
+function failedResult(sentence: string): TestOutcome {
   return { outcome: 'failed', sentence, keys: null, revision: null, servingMs: null };
 }

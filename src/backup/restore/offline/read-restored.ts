@@ -9,7 +9,7 @@ import { readOwner } from '../../../etcd/data-dir/wal-owner.ts';
  * headers. Returns the member and cluster IDs. The cluster ID is the same for every restore with
  * the same initial cluster and token. Throws `E2D_RESTORE_FAILED` if the check fails.
  */
-export async function readRestored(dataDir: string): Promise<DataOwner> {
+export async function verifyRestoredDataDir(dataDir: string): Promise<DataOwner> {
   const { data } = await inspectDataDir(dataDir);
   if (data.kind === 'unreadable') throw invalidRestoredDirError(dataDir, data.problem);
   if (data.kind !== 'readable')

@@ -1,45 +1,45 @@
 import { rm } from 'node:fs/promises';
 import { textOf } from '../../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../../errors/environment-error.ts';
-import { BrokenChain } from '../../chain/broken-chain.ts';
-import { ChangeFeed, replayFailed } from './change-feed.ts';
+import { BrokenChangeLogError } from '../../chain/broken-chain.ts';
+import { ChangeFeed, replayFailedError } from './change-feed.ts';
 import type { Replay, ReplayRequest } from './replay.ts';
 import { replayThroughWal } from './replay-through-wal.ts';
 import { ReplayedLeases } from './replayed-leases.ts';
-import { makeScratchFolder } from './scratch-folder.ts';
+import { makeScratchDirectory } from './scratch-folder.ts';
 import { isCorruptSnapshot } from './tool-failure.ts';
 import { canWriteWal } from './wal-versions.ts';
 
-const defaultPortionBytes = 128 * 1024 * 1024;
+const defaultBatchBytes = 128 * 1024 * 1024;
 
 /**
  * Applies the changes after a snapshot in a scratch etcd, so that every key gets its original
  * revisions, version and lease. Returns the resulting revision.
  *
- * Throws `BrokenChain` for every failure that the changes can have caused, including a bug in e2d.
+ * Throws `BrokenChangeLogError` for every failure that the changes can have caused, including a bug in e2d.
  * Errors of the disk, the backup store or the snapshot, and a cancellation, are passed on.
  */
 export async function replayChanges(request: ReplayRequest): Promise<number> {
-  const { binaries, signal, portionBytes = defaultPortionBytes } = request;
-  const isWalKnown = await canWriteWal(binaries, signal);
+  const { binaries, signal, portionBytes = defaultBatchBytes } = request;
+  const isWalSupported = await canWriteWal(binaries, signal);
   const feed = new ChangeFeed(request.changes);
-  const leases = new ReplayedLeases({ countsAllKeys: !isWalKnown });
+  const leases = new ReplayedLeases({ countsAllKeys: !isWalSupported });
   try {
     for (let { integrity } = request; !feed.isDone; integrity = 'known') {
       const replay = { ...request, integrity, portionBytes, feed, leases };
-      if (!isWalKnown) await runStage(replayPortionThroughApi, replay);
+      if (!isWalSupported) await runStage(replayBatchThroughApi, replay);
       // The WAL method puts back a revision that is too large for it. The API applies just that
       // one.
       else if (feed.hasPutBack)
-        await runStage(replayPortionThroughApi, { ...replay, portionBytes: 1 });
+        await runStage(replayBatchThroughApi, { ...replay, portionBytes: 1 });
       else await runStage(replayThroughWal, replay);
     }
-  } catch (problem) {
+  } catch (error) {
     signal.throwIfAborted();
-    if (problem instanceof BrokenChain || isEnvironmentError(problem)) throw problem;
+    if (error instanceof BrokenChangeLogError || isEnvironmentError(error)) throw error;
     // Once etcd has been given a change, a crash no longer shows that the snapshot is damaged.
-    if (isCorruptSnapshot(problem) && !feed.hasStarted) throw problem;
-    throw replayFailed(textOf(problem), feed.lastGoodRevision, problem);
+    if (isCorruptSnapshot(error) && !feed.hasStarted) throw error;
+    throw replayFailedError(textOf(error), feed.lastGoodRevision, error);
   } finally {
     await feed.close();
   }
@@ -53,7 +53,7 @@ async function runStage(
   stage: (replay: Replay) => Promise<void>,
   replay: Omit<Replay, 'folder'>,
 ): Promise<void> {
-  const folder = await makeScratchFolder(replay.workDir);
+  const folder = await makeScratchDirectory(replay.workDir);
   try {
     await stage({ ...replay, folder });
   } finally {
@@ -62,7 +62,7 @@ async function runStage(
 }
 
 /** Few replays need this code, so it is loaded on demand. */
-async function replayPortionThroughApi(replay: Replay): Promise<void> {
+async function replayBatchThroughApi(replay: Replay): Promise<void> {
   const { replayThroughApi } = await import('./replay-through-api.ts');
   await replayThroughApi(replay);
 }

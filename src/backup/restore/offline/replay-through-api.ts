@@ -2,15 +2,15 @@ import { rename, rm } from 'node:fs/promises';
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import { EtcdFault } from '../../../etcd/client/etcd-fault.ts';
 import { loadEtcd3 } from '../../../etcd/client/load-etcd3.ts';
-import { BrokenChain } from '../../chain/broken-chain.ts';
-import { mismatchAt, replayFailed } from './change-feed.ts';
+import { BrokenChangeLogError } from '../../chain/broken-chain.ts';
+import { mismatchError, replayFailedError } from './change-feed.ts';
 import { deletesRange, emptyTransaction, transactionOf } from './change-transaction.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import {
-  compactionOf,
+  compactionRevisionOf,
   electionFlag,
   type Replay,
-  requireSpaceForPortion,
+  requireSpaceForBatch,
   stallMs,
 } from './replay.ts';
 import { restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
@@ -34,7 +34,7 @@ export async function replayThroughApi(replay: Replay): Promise<void> {
   await loadEtcd3();
   const database = await restoreScratch({ binaries, folder, file, integrity, signal });
   await rm(file);
-  await requireSpaceForPortion(database, replay);
+  await requireSpaceForBatch(database, replay);
   const lastWritten = async () =>
     (await snapshotTool(binaries).status(database, { signal })).revision;
   const before = await lastWritten();
@@ -46,22 +46,22 @@ export async function replayThroughApi(replay: Replay): Promise<void> {
     if (feed.revision === 0 && (await startedUnchanged(etcd, before, signal))) {
       feed.startAfter(etcd.revision);
     }
-    if (etcd.revision !== feed.revision) throw leaseExpired(replay);
+    if (etcd.revision !== feed.revision) throw leaseExpiredError(replay);
     await disarmAlarms(etcd, signal);
-    await sendPortion({ etcd, renewer, client }, replay);
+    await sendBatch({ etcd, renewer, client }, replay);
     await renewer.finish();
     client.close();
     await etcd.end();
-  } catch (problem) {
-    if (problem instanceof EtcdFault) await etcd.throwIfEnding();
-    throw problem;
+  } catch (error) {
+    if (error instanceof EtcdFault) await etcd.throwIfExiting();
+    throw error;
   } finally {
     renewer.stop();
     client.close();
     await etcd.stop();
   }
   const expected = feed.revision > etcd.revision ? feed.revision : before;
-  if ((await lastWritten()) !== expected) throw leaseExpired(replay);
+  if ((await lastWritten()) !== expected) throw leaseExpiredError(replay);
   await rename(database, file);
 }
 
@@ -79,9 +79,9 @@ async function startedUnchanged(
   try {
     await connection.local(({ kv }, call) => kv.range(range, call), { signal, timeoutMs: stallMs });
     return false;
-  } catch (problem) {
-    if (problem instanceof EtcdFault && problem.code === 'compacted') return true;
-    throw problem;
+  } catch (error) {
+    if (error instanceof EtcdFault && error.code === 'compacted') return true;
+    throw error;
   }
 }
 
@@ -104,9 +104,9 @@ interface Session {
   readonly client: TransactionClient;
 }
 
-async function sendPortion({ etcd, renewer, client }: Session, replay: Replay): Promise<void> {
+async function sendBatch({ etcd, renewer, client }: Session, replay: Replay): Promise<void> {
   const { feed, leases, portionBytes, onProgress } = replay;
-  const compaction = compactionOf(replay);
+  const compaction = compactionRevisionOf(replay);
   for (let sizeBytes = 0; sizeBytes < portionBytes; ) {
     const change = await feed.next();
     if (change === null) return;
@@ -116,16 +116,20 @@ async function sendPortion({ etcd, renewer, client }: Session, replay: Replay): 
     sizeBytes += transaction.length;
     const result = await client.send(transaction).catch(nullIfTimedOut);
     if (result === null) await checkAfterTimeout(change, client, replay);
-    else check(result, change, replay);
+    else checkResult(result, change, replay);
     onProgress?.(change.revision);
   }
 }
 
-function check(result: TransactionResult, { revision, events }: StoredRevision, replay: Replay) {
-  if (result.revision > revision) throw leaseExpired(replay);
+function checkResult(
+  result: TransactionResult,
+  { revision, events }: StoredRevision,
+  replay: Replay,
+) {
+  if (result.revision > revision) throw leaseExpiredError(replay);
   const deletions = events.reduce((sum, { kind }) => sum + Number(kind === 'delete'), 0);
   const isExact = result.succeeded && result.revision === revision && result.deleted === deletions;
-  if (!isExact) throw mismatchAt(revision);
+  if (!isExact) throw mismatchError(revision);
 }
 
 /**
@@ -138,29 +142,29 @@ async function checkAfterTimeout(
   replay: Replay,
 ): Promise<void> {
   if (deletesRange(events)) {
-    const why = `etcd timed out on revision ${revision}, so its deletions cannot be checked`;
-    throw replayFailed(why, revision - 1);
+    const reason = `etcd timed out on revision ${revision}, so its deletions cannot be checked`;
+    throw replayFailedError(reason, revision - 1);
   }
-  for (const begunMs = performance.now(); performance.now() - begunMs < stallMs; ) {
+  for (const startedAtMs = performance.now(); performance.now() - startedAtMs < stallMs; ) {
     const result = await client.send(emptyTransaction()).catch(nullIfTimedOut);
     if (result === null) continue;
-    if (result.revision > revision) throw leaseExpired(replay);
-    if (!result.succeeded) throw mismatchAt(revision);
+    if (result.revision > revision) throw leaseExpiredError(replay);
+    if (!result.succeeded) throw mismatchError(revision);
     if (result.revision === revision) return;
     break;
   }
-  throw replayFailed(`etcd did not apply revision ${revision}`, revision - 1);
+  throw replayFailedError(`etcd did not apply revision ${revision}`, revision - 1);
 }
 
-function nullIfTimedOut(problem: unknown): null {
-  if (problem instanceof EtcdFault && problem.code === 'deadline') return null;
-  throw problem;
+function nullIfTimedOut(error: unknown): null {
+  if (error instanceof EtcdFault && error.code === 'deadline') return null;
+  throw error;
 }
 
-function leaseExpired({ binaries, feed: { lastGoodRevision } }: Replay): BrokenChain {
+function leaseExpiredError({ binaries, feed: { lastGoodRevision } }: Replay): BrokenChangeLogError {
   const message =
     'The change log cannot be replayed exactly: a lease expired in the scratch etcd and its keys ' +
     `were deleted. With etcd ${binaries.version}, e2d has to renew leases during the replay.`;
   const remedy = 'Try again on a less busy machine, or restore a snapshot alone, by its ID.';
-  return new BrokenChain(message, { lastGoodRevision, remedy });
+  return new BrokenChangeLogError(message, { lastGoodRevision, remedy });
 }

@@ -6,20 +6,20 @@ import { type DatabaseEnd, readDatabaseEnd } from '../../../etcd/data-dir/databa
 import { readLastWrite } from '../../../etcd/data-dir/database-keys.ts';
 import { readDatabaseLeases } from '../../../etcd/data-dir/database-leases.ts';
 import { appendRequests, truncateWal } from './append-requests.ts';
-import { mismatchAt, replayFailed } from './change-feed.ts';
+import { mismatchError, replayFailedError } from './change-feed.ts';
 import { mismatchKey } from './change-transaction.ts';
 import {
-  compactionOf,
+  compactionRevisionOf,
   electionFlag,
   type Replay,
-  requireSpaceForPortion,
+  requireSpaceForBatch,
   stallMs,
 } from './replay.ts';
 import { scratchDatabase } from './scratch-etcd.ts';
 import { ScratchProcess, sockets } from './scratch-process.ts';
 import { snapshotTool } from './snapshot-tool.ts';
 import {
-  requestsOfEnd,
+  endMarkerRequests,
   requestToCompact,
   requestToDisarm,
   requestToGrant,
@@ -51,12 +51,15 @@ export async function replayThroughWal(replay: Replay): Promise<void> {
   feed.startAfter((await readDatabaseEnd(file)).revision);
   for (const [id, seconds] of await readDatabaseLeases(file)) leases.addExisting({ id, seconds });
   // The cluster accepted the later changes, so the snapshot's alarms had been cleared.
-  let first = (await readDatabaseAlarms(file)).map(requestToDisarm);
+  let initialRequests = (await readDatabaseAlarms(file)).map(requestToDisarm);
   await rm(file);
-  for (; ; first = []) {
-    await requireSpaceForPortion(database, replay);
+  for (; ; initialRequests = []) {
+    await requireSpaceForBatch(database, replay);
     const from = feed.revision;
-    const index = await appendRequests(join(dataDir, 'member', 'wal'), portionOf(first, replay));
+    const index = await appendRequests(
+      join(dataDir, 'member', 'wal'),
+      batchRequests(initialRequests, replay),
+    );
     if (feed.revision > from) await applyWal({ from, index, dataDir }, replay);
     if (feed.isDone || feed.hasPutBack) break;
     await truncateWal(join(dataDir, 'member'), (await readDatabaseEnd(database)).index);
@@ -64,20 +67,20 @@ export async function replayThroughWal(replay: Replay): Promise<void> {
   await rename(database, file);
 }
 
-async function* portionOf(
-  first: readonly Uint8Array[],
+async function* batchRequests(
+  initialRequests: readonly Uint8Array[],
   replay: Replay,
 ): AsyncGenerator<Uint8Array> {
   const { feed, leases, portionBytes, binaries } = replay;
-  const mostBytes = largestWalRequest(binaries);
-  yield* first;
-  const compaction = compactionOf(replay);
+  const maxRequestBytes = largestWalRequest(binaries);
+  yield* initialRequests;
+  const compaction = compactionRevisionOf(replay);
   if (compaction > 0) yield requestToCompact(compaction);
   for (let sizeBytes = 0; sizeBytes < portionBytes; ) {
     const change = await feed.next();
     if (change === null) break;
     const request = requestToWrite(change.events);
-    if (request.length > mostBytes) {
+    if (request.length > maxRequestBytes) {
       feed.putBack(change);
       break;
     }
@@ -85,10 +88,10 @@ async function* portionOf(
     sizeBytes += request.length;
     yield request;
   }
-  yield* requestsOfEnd();
+  yield* endMarkerRequests();
 }
 
-interface Portion {
+interface Batch {
   /** The revision of the database before this portion. */
   readonly from: number;
   /** The index of the last WAL entry. */
@@ -97,10 +100,10 @@ interface Portion {
 }
 
 /** Runs etcd until it has applied the WAL. A killed etcd resumes where its database ends. */
-async function applyWal({ from, index, dataDir }: Portion, replay: Replay): Promise<void> {
+async function applyWal({ from, index, dataDir }: Batch, replay: Replay): Promise<void> {
   const { folder, feed } = replay;
   const database = scratchDatabase(folder);
-  const wanted = { index, revision: feed.revision };
+  const target = { index, revision: feed.revision };
   feed.lastGoodRevision = from;
   for (;;) {
     // etcd 3.4 does not replace the sockets of an earlier process.
@@ -108,36 +111,40 @@ async function applyWal({ from, index, dataDir }: Portion, replay: Replay): Prom
     const etcd = new ScratchProcess({ ...replay, dataDir, name: member.name, flags });
     try {
       await etcd.started();
-      await waitFor(wanted, etcd, replay);
+      await waitUntilApplied(target, etcd, replay);
     } finally {
       await etcd.kill();
     }
     // Read again, because reads while etcd was writing may have mixed two database states.
     const end = await readDatabaseEnd(database);
     const last = await readLastWrite(database);
-    if (last?.key.equals(mismatchKey)) throw mismatchAt(last.createRevision);
-    if (end.revision === wanted.revision) return;
-    if (end.revision > wanted.revision || end.index >= index) {
-      const why = `etcd reached revision ${end.revision} instead of ${wanted.revision}`;
-      throw replayFailed(why, from);
+    if (last?.key.equals(mismatchKey)) throw mismatchError(last.createRevision);
+    if (end.revision === target.revision) return;
+    if (end.revision > target.revision || end.index >= index) {
+      const reason = `etcd reached revision ${end.revision} instead of ${target.revision}`;
+      throw replayFailedError(reason, from);
     }
   }
 }
 
-async function waitFor(wanted: DatabaseEnd, etcd: ScratchProcess, replay: Replay): Promise<void> {
+async function waitUntilApplied(
+  target: DatabaseEnd,
+  etcd: ScratchProcess,
+  replay: Replay,
+): Promise<void> {
   const { folder, feed, signal, onProgress } = replay;
   let lastIndex = 0;
-  for (let movedMs = performance.now(); performance.now() - movedMs < stallMs; ) {
+  for (let progressAtMs = performance.now(); performance.now() - progressAtMs < stallMs; ) {
     await pause(pollMs, null, { signal });
-    etcd.throwIfEnded();
+    etcd.throwIfExited();
     // etcd may rewrite a page while it is being read.
     const end = await readDatabaseEnd(scratchDatabase(folder)).catch(() => null);
     if (end === null || end.index === lastIndex) continue;
-    [lastIndex, movedMs] = [end.index, performance.now()];
+    [lastIndex, progressAtMs] = [end.index, performance.now()];
     onProgress?.(end.revision);
-    if (end.index >= wanted.index || end.revision >= wanted.revision) return;
+    if (end.index >= target.index || end.revision >= target.revision) return;
     feed.lastGoodRevision = Math.max(feed.lastGoodRevision, end.revision);
   }
-  const why = `etcd applied no change for ${stallMs / 60_000} minutes`;
-  throw replayFailed(why, feed.lastGoodRevision);
+  const reason = `etcd applied no change for ${stallMs / 60_000} minutes`;
+  throw replayFailedError(reason, feed.lastGoodRevision);
 }

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
-import { requireRoom } from '../disk-room.ts';
+import { requireDiskSpace } from '../disk-room.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { ReplayedLeases } from './replayed-leases.ts';
 import type { RestoreRequest } from './snapshot-tool.ts';
@@ -46,12 +46,12 @@ export const electionFlag = '--election-timeout=600';
 export const stallMs = 10 * 60_000;
 
 /** Throws `E2D_DISK_FULL` unless the disk has space for the next portion of changes. */
-export async function requireSpaceForPortion(database: string, replay: Replay): Promise<void> {
+export async function requireSpaceForBatch(database: string, replay: Replay): Promise<void> {
   const { folder, portionBytes, reserveBytes = 0 } = replay;
   const { size } = await stat(database);
   // The portion is written to the WAL and to the database, and the result is copied once more.
   const bytes = size + 2 * portionBytes;
-  await requireRoom({
+  await requireDiskSpace({
     directory: folder,
     bytes,
     reserveBytes,
@@ -60,6 +60,6 @@ export async function requireSpaceForPortion(database: string, replay: Replay): 
 }
 
 /** Returns the revision to compact to before the next portion, or 0 for no compaction. */
-export function compactionOf({ feed, forgetBefore }: Replay): number {
+export function compactionRevisionOf({ feed, forgetBefore }: Replay): number {
   return Math.min(feed.revision, forgetBefore?.() ?? 0);
 }

@@ -7,20 +7,20 @@ export interface Lease {
   readonly seconds: number;
 }
 
-interface Known extends Lease {
+interface TrackedLease extends Lease {
   /** `default` means that the change log did not have the TTL. */
   readonly source: 'snapshot' | 'change-log' | 'default';
   /** The number of attached keys, if they are counted for this source. */
   keys: number;
 }
 
-const defaultSeconds = 60;
-const mostNamed = 5;
+const defaultTtlSeconds = 60;
+const maxListedLeases = 5;
 
 /** Tracks the leases of a replay: their TTLs, and whether keys are still attached to them. */
 export class ReplayedLeases {
-  readonly #leases = new Map<string, Known>();
-  readonly #byKey = new Map<string, Known>();
+  readonly #leases = new Map<string, TrackedLease>();
+  readonly #byKey = new Map<string, TrackedLease>();
   readonly #countsAllKeys: boolean;
 
   /** Counting takes memory, so by default it is done only for leases with an unknown TTL. */
@@ -71,13 +71,14 @@ export class ReplayedLeases {
       ({ source, keys }) => source === 'default' && keys > 0,
     );
     if (unknown.length === 0) return null;
-    const named = unknown.slice(0, mostNamed).map(({ id }) => inHexadecimal(id));
-    const more = unknown.length > mostNamed ? ` and ${unknown.length - mostNamed} more` : '';
+    const listed = unknown.slice(0, maxListedLeases).map(({ id }) => formatLeaseId(id));
+    const more =
+      unknown.length > maxListedLeases ? ` and ${unknown.length - maxListedLeases} more` : '';
     const keys = unknown.reduce((sum, lease) => sum + lease.keys, 0);
     return (
-      `The TTL of ${counted(unknown.length, 'lease')} is unknown (${named.join(', ')}${more}), ` +
-      `because e2d could not read it during the backup. Restored with a TTL of ${defaultSeconds} s: ` +
-      `etcd will delete ${counted(keys, 'attached key')} unless a client renews the lease in time.`
+      `The TTL of ${pluralize(unknown.length, 'lease')} is unknown (${listed.join(', ')}${more}), ` +
+      `because e2d could not read it during the backup. Restored with a TTL of ${defaultTtlSeconds} s: ` +
+      `etcd will delete ${pluralize(keys, 'attached key')} unless a client renews the lease in time.`
     );
   }
 
@@ -89,17 +90,17 @@ export class ReplayedLeases {
   }
 }
 
-function newLease(id: string, recorded: ReadonlyMap<string, number>): Known {
+function newLease(id: string, recorded: ReadonlyMap<string, number>): TrackedLease {
   const seconds = recorded.get(id);
   const source = seconds === undefined ? 'default' : 'change-log';
-  return { id, seconds: seconds ?? defaultSeconds, source, keys: 0 };
+  return { id, seconds: seconds ?? defaultTtlSeconds, source, keys: 0 };
 }
 
 /** Formats a lease id as `etcdctl lease` does. */
-function inHexadecimal(id: string): string {
+function formatLeaseId(id: string): string {
   return BigInt(id).toString(16).padStart(16, '0');
 }
 
-function counted(count: number, noun: string): string {
+function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -11,7 +11,7 @@ export interface ToolRun {
   readonly cwd?: string;
 }
 
-export interface ToolEnd {
+export interface ToolResult {
   readonly code: number | null;
   readonly signal: string | null;
   /** The last 64 KiB of the output. */
@@ -19,31 +19,31 @@ export interface ToolEnd {
   readonly stderr: string;
 }
 
-const outputBytesMax = 64 * 1024;
+const maxOutputBytes = 64 * 1024;
 
 /**
  * Runs a binary until it exits, with any status. The process is gone when this settles, so its
  * files can be removed. Rejects with the signal's reason on abort, and with `E2D_RESTORE_FAILED` if
  * the binary cannot start or times out.
  */
-export async function runTool(program: string, run: ToolRun): Promise<ToolEnd> {
+export async function runTool(binary: string, run: ToolRun): Promise<ToolResult> {
   run.signal.throwIfAborted();
-  const child = spawn(program, run.args, {
+  const child = spawn(binary, run.args, {
     env: run.environment,
     cwd: run.cwd,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const [stdout, stderr] = [keepTail(child.stdout), keepTail(child.stderr)];
-  const stop = deadline(run.timeoutMs, run.signal);
+  const timeoutSignal = deadline(run.timeoutMs, run.signal);
   const kill = () => child.kill('SIGKILL');
-  stop.addEventListener('abort', kill);
+  timeoutSignal.addEventListener('abort', kill);
   try {
-    const { code, signal } = await ended(child, program);
+    const { code, signal } = await waitForExit(child, binary);
     run.signal.throwIfAborted();
-    if (hasExpired(stop) && signal !== null) throw tooSlow(program, run.timeoutMs);
+    if (hasExpired(timeoutSignal) && signal !== null) throw timeoutError(binary, run.timeoutMs);
     return { code, signal, stdout: stdout(), stderr: stderr() };
   } finally {
-    stop.removeEventListener('abort', kill);
+    timeoutSignal.removeEventListener('abort', kill);
   }
 }
 
@@ -51,21 +51,21 @@ export async function runTool(program: string, run: ToolRun): Promise<ToolEnd> {
 export function keepTail(stream: NodeJS.ReadableStream): () => string {
   let kept = Buffer.alloc(0);
   stream.on('data', (chunk: Buffer) => {
-    kept = Buffer.concat([kept, chunk]).subarray(-outputBytesMax);
+    kept = Buffer.concat([kept, chunk]).subarray(-maxOutputBytes);
   });
   return () => kept.toString('utf8');
 }
 
-function ended(
+function waitForExit(
   child: ChildProcess,
-  program: string,
+  binary: string,
 ): Promise<{ readonly code: number | null; readonly signal: string | null }> {
   return new Promise((done, fail) => {
     child.once('error', (cause) => {
       // A failed kill also emits this event. The process is then still running, so keep waiting.
       if (child.pid !== undefined) return;
       fail(
-        new E2dError(`Cannot start ${basename(program)}: ${textOf(cause)}.`, {
+        new E2dError(`Cannot start ${basename(binary)}: ${textOf(cause)}.`, {
           code: 'E2D_RESTORE_FAILED',
           remedy: 'Check that the binary exists, is executable and is built for this machine.',
           cause,
@@ -76,8 +76,8 @@ function ended(
   });
 }
 
-function tooSlow(program: string, timeoutMs: number): E2dError {
-  return new E2dError(`${basename(program)} timed out after ${timeoutMs / 1000} s.`, {
+function timeoutError(binary: string, timeoutMs: number): E2dError {
+  return new E2dError(`${basename(binary)} timed out after ${timeoutMs / 1000} s.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy: 'Check for a slow or unresponsive disk.',
   });

@@ -5,14 +5,14 @@ import type { DataOwner } from '../../../../machines/disk-facts.ts';
 import { textOf } from '../../../errors/e2d-error.ts';
 import { Connection } from '../../../etcd/client/connection.ts';
 import { integerFromWire, statusFromWire } from '../../../etcd/client/decode.ts';
-import type { StatusAnswer } from '../../../etcd/client/endpoint.ts';
+import type { StatusResponse } from '../../../etcd/client/endpoint.ts';
 import { isEtcdAuthError, toEtcdFault } from '../../../etcd/client/etcd-fault.ts';
 import { readHashKv } from '../../../etcd/client/hash-kv.ts';
 import type { HashKv } from '../../taking/snapshot-source.ts';
 import { type ScratchOptions, ScratchProcess, sockets } from './scratch-process.ts';
 import { ScratchUser } from './scratch-user.ts';
 import { type RestoreRequest, snapshotTool } from './snapshot-tool.ts';
-import { failed } from './tool-failure.ts';
+import { restoreFailedError } from './tool-failure.ts';
 
 export interface ScratchEtcd {
   readonly pid: number;
@@ -28,7 +28,7 @@ export interface ScratchEtcd {
   readonly url: string;
   readonly writeToken: string;
   /** Waits briefly, and throws the reason if etcd has exited. Call it after a failed request. */
-  throwIfEnding(): Promise<void>;
+  throwIfExiting(): Promise<void>;
   /** Rejects if the revision is compacted or in the future. */
   hashKv(revision: number): Promise<HashKv>;
   /**
@@ -52,9 +52,9 @@ const startTimeoutMs = 10 * 60_000;
 const readTimeoutMs = 10 * 60_000;
 
 /** A scratch etcd is the only member of its cluster, so it never contacts a peer. */
-const lonely = { name: 'scratch', peerUrl: 'http://127.0.0.1:2380' };
+const singleMember = { name: 'scratch', peerUrl: 'http://127.0.0.1:2380' };
 
-interface Restoring
+interface RestoreScratchOptions
   extends Pick<ScratchOptions, 'binaries' | 'folder' | 'signal'>,
     Pick<RestoreRequest, 'file' | 'integrity'>,
     Partial<Pick<RestoreRequest, 'bumpRevision'>> {}
@@ -63,15 +63,19 @@ interface Restoring
  * Restores a database to where `startScratchEtcd` expects it in the same directory, and returns its
  * new path. Throws the same errors as `SnapshotTool.restore`.
  */
-export async function restoreScratch({ binaries, folder, ...request }: Restoring): Promise<string> {
+export async function restoreScratch({
+  binaries,
+  folder,
+  ...request
+}: RestoreScratchOptions): Promise<string> {
   const dataDir = dataDirIn(folder);
   await snapshotTool(binaries).restore({
     bumpRevision: null,
     ...request,
-    ...lonely,
+    ...singleMember,
     dataDir,
     token: 'scratch',
-    initialCluster: `${lonely.name}=${lonely.peerUrl}`,
+    initialCluster: `${singleMember.name}=${singleMember.peerUrl}`,
   });
   return scratchDatabase(folder);
 }
@@ -94,69 +98,80 @@ type StartOptions = Omit<ScratchOptions, 'name' | 'dataDir'> &
  * data, `E2D_RESTORE_FAILED` if a problem with this machine prevents the start, or the signal's
  * reason.
  */
-export async function startScratchEtcd(given: StartOptions): Promise<ScratchEtcd> {
-  const options = { name: lonely.name, dataDir: dataDirIn(given.folder), ...given };
+export async function startScratchEtcd(startOptions: StartOptions): Promise<ScratchEtcd> {
+  const options = {
+    name: singleMember.name,
+    dataDir: dataDirIn(startOptions.folder),
+    ...startOptions,
+  };
   options.signal.throwIfAborted();
   const folder = await open(options.folder, 'r');
   // Going through the file descriptor keeps the socket path short, however deep the directory is.
   const url = `unix:/proc/self/fd/${folder.fd}/${sockets.client}`;
   const user = new ScratchUser();
   const connection = new Connection(url, { token: () => user.token });
-  await user.writeKey(options.folder).catch(async (problem) => {
+  await user.writeKey(options.folder).catch(async (error) => {
     await folder.close();
-    throw failed(`Cannot write to the directory of the scratch etcd: ${textOf(problem)}.`, problem);
+    throw restoreFailedError(
+      `Cannot write to the directory of the scratch etcd: ${textOf(error)}.`,
+      error,
+    );
   });
-  const running = new ScratchProcess({
+  const etcdProcess = new ScratchProcess({
     ...options,
-    flags: [user.etcdFlag, ...(given.flags ?? [])],
+    flags: [user.etcdFlag, ...(startOptions.flags ?? [])],
   });
   const stop = async () => {
     connection.close();
-    await running.kill();
+    await etcdProcess.kill();
     await folder.close();
   };
   const end = async () => {
     connection.close();
     try {
-      await running.end();
+      await etcdProcess.end();
     } finally {
       await stop();
     }
   };
   try {
-    await running.started();
-    const { memberId, clusterId, revision } = await serving(connection, running, options);
+    await etcdProcess.started();
+    const { memberId, clusterId, revision } = await waitUntilServing(
+      connection,
+      etcdProcess,
+      options,
+    );
     const authRevision = await authRevisionOf(connection, options);
-    if (authRevision !== null) user.actAt(authRevision);
+    if (authRevision !== null) user.setAuthRevision(authRevision);
     return {
-      pid: running.pid,
+      pid: etcdProcess.pid,
       ids: { memberId, clusterId },
       revision,
       hasUsers: authRevision !== null,
       connection,
       url,
       writeToken: authRevision === null ? user.tokenForWrites() : user.token,
-      throwIfEnding: () => running.throwIfEnding(),
+      throwIfExiting: () => etcdProcess.throwIfExiting(),
       stop,
       end,
-      ...readsOf(running, { url, user, connection, options, revision }),
+      ...createReadMethods(etcdProcess, { url, user, connection, options, revision }),
     };
-  } catch (problem) {
+  } catch (error) {
     await stop();
     options.signal.throwIfAborted();
-    throw problem;
+    throw error;
   }
 }
 
 /** Waits until etcd serves, and returns its status. */
-async function serving(
+async function waitUntilServing(
   connection: Connection,
-  running: ScratchProcess,
+  etcdProcess: ScratchProcess,
   { signal }: ScratchOptions,
-): Promise<StatusAnswer> {
-  const begunMs = performance.now();
+): Promise<StatusResponse> {
+  const startedAtMs = performance.now();
   for (;;) {
-    running.throwIfEnded();
+    etcdProcess.throwIfExited();
     try {
       return await connection.quorum(
         async ({ kv, maintenance }, bounds) => {
@@ -165,12 +180,12 @@ async function serving(
         },
         { signal, timeoutMs: 2_000 },
       );
-    } catch (problem) {
+    } catch (error) {
       signal.throwIfAborted();
-      if (performance.now() - begunMs > startTimeoutMs) {
-        throw failed(
-          `The scratch etcd was not ready after ${startTimeoutMs / 1000} s: ${textOf(problem)}.`,
-          problem,
+      if (performance.now() - startedAtMs > startTimeoutMs) {
+        throw restoreFailedError(
+          `The scratch etcd was not ready after ${startTimeoutMs / 1000} s: ${textOf(error)}.`,
+          error,
         );
       }
     }
@@ -187,30 +202,33 @@ async function authRevisionOf(
   { signal }: ScratchOptions,
 ): Promise<number | null> {
   try {
-    const answer = await connection.local(({ auth }, bounds) => auth.authStatus(bounds), {
+    const response = await connection.local(({ auth }, bounds) => auth.authStatus(bounds), {
       signal,
       timeoutMs: 10_000,
     });
-    return answer.enabled ? integerFromWire(answer.authRevision) : null;
-  } catch (problem) {
-    if (textOf(problem).includes('unknown method')) return null;
-    throw problem;
+    return response.enabled ? integerFromWire(response.authRevision) : null;
+  } catch (error) {
+    if (textOf(error).includes('unknown method')) return null;
+    throw error;
   }
 }
 
-interface Reads extends Pick<ScratchEtcd, 'url' | 'connection' | 'revision'> {
+interface ReadContext extends Pick<ScratchEtcd, 'url' | 'connection' | 'revision'> {
   readonly user: ScratchUser;
   readonly options: ScratchOptions;
 }
 
-function readsOf(running: ScratchProcess, { url, user, connection, options, revision }: Reads) {
+function createReadMethods(
+  etcdProcess: ScratchProcess,
+  { url, user, connection, options, revision }: ReadContext,
+) {
   const bounds = { signal: options.signal, timeoutMs: readTimeoutMs };
-  const read = async <T>(what: Promise<T>): Promise<T> => {
+  const read = async <T>(pending: Promise<T>): Promise<T> => {
     try {
-      return await what;
-    } catch (problem) {
-      await running.throwIfEnding();
-      throw problem;
+      return await pending;
+    } catch (error) {
+      await etcdProcess.throwIfExiting();
+      throw error;
     }
   };
   return {
@@ -222,28 +240,28 @@ function readsOf(running: ScratchProcess, { url, user, connection, options, revi
         ({ kv }, options) => kv.compact(request, options),
         bounds,
       );
-      await read(compacted).catch((problem) => {
-        if (!textOf(problem).includes('revision has been compacted')) throw problem;
+      await read(compacted).catch((error) => {
+        if (!textOf(error).includes('revision has been compacted')) throw error;
       });
     },
     countKeys() {
       const all = { key: Buffer.from([0]), range_end: Buffer.from([0]) };
       const range = { ...all, revision, count_only: true, serializable: true };
-      const answer = connection.local(async ({ kv }, options) => {
+      const response = connection.local(async ({ kv }, options) => {
         const found = await nullIfAuthRequired(kv.range(range, options));
         return found === null ? null : integerFromWire(found.count);
       }, bounds);
-      return read(answer);
+      return read(response);
     },
   } satisfies Partial<ScratchEtcd>;
 }
 
 /** Returns the response, or null if etcd requires authentication, which is not an error. */
-async function nullIfAuthRequired<T>(answer: Promise<T>): Promise<T | null> {
+async function nullIfAuthRequired<T>(response: Promise<T>): Promise<T | null> {
   try {
-    return await answer;
-  } catch (problem) {
-    if (isEtcdAuthError(toEtcdFault(problem))) return null;
-    throw problem;
+    return await response;
+  } catch (error) {
+    if (isEtcdAuthError(toEtcdFault(error))) return null;
+    throw error;
   }
 }

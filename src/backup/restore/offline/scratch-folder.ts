@@ -17,7 +17,7 @@ import { nullIfMissing } from '../../../files/missing.ts';
  */
 const scratchName = /^scratch-(\d+)-(\d+)-([0-9a-f-]{36})-\w{6}$/;
 const identityFile = 'etcd.json';
-const killedWithinMs = 10_000;
+const killTimeoutMs = 10_000;
 
 const identitySchema = z.object({
   pid: z.int().positive(),
@@ -26,7 +26,7 @@ const identitySchema = z.object({
 });
 
 /** Creates a private directory in `parentDir`. The caller must remove it. */
-export async function makeScratchFolder(parentDir: string): Promise<string> {
+export async function makeScratchDirectory(parentDir: string): Promise<string> {
   const self = await identifyProcess(process.pid);
   if (self === null) throw new Error('this process is not in the process table');
   const { pid, startTime, bootId } = self;
@@ -34,10 +34,10 @@ export async function makeScratchFolder(parentDir: string): Promise<string> {
 }
 
 /** Records which process runs in a scratch directory. */
-export async function recordScratchProcess(folder: string, pid: number): Promise<void> {
+export async function recordScratchProcess(directory: string, pid: number): Promise<void> {
   const identity = await identifyProcess(pid);
   if (identity === null) return;
-  await writeFile(join(folder, identityFile), JSON.stringify(identity), { mode: 0o600 });
+  await writeFile(join(directory, identityFile), JSON.stringify(identity), { mode: 0o600 });
 }
 
 /**
@@ -49,10 +49,10 @@ export async function removeStaleScratch(parentDir: string): Promise<readonly st
   for (const name of (await readdir(parentDir).catch(nullIfMissing)) ?? []) {
     const owner = ownerOf(name);
     if (owner === null || (await isSameProcessAlive(owner))) continue;
-    const folder = join(parentDir, name);
-    const left = await leftoverScratchProcess(folder);
-    if (left !== null) await end(left);
-    await rm(folder, { recursive: true, force: true });
+    const directory = join(parentDir, name);
+    const leftover = await leftoverScratchProcess(directory);
+    if (leftover !== null) await killAndWait(leftover);
+    await rm(directory, { recursive: true, force: true });
     removed.push(name);
   }
   return removed;
@@ -64,25 +64,25 @@ function ownerOf(name: string): ProcessIdentity | null {
   return { pid: Number(pid), startTime, bootId };
 }
 
-async function leftoverScratchProcess(folder: string): Promise<ProcessIdentity | null> {
+async function leftoverScratchProcess(directory: string): Promise<ProcessIdentity | null> {
   try {
-    return identitySchema.parse(JSON.parse(await readSmallFile(join(folder, identityFile))));
+    return identitySchema.parse(JSON.parse(await readSmallFile(join(directory, identityFile))));
   } catch {
     // The file is missing or partial, so etcd never served. It dies when its log pipe closes.
     return null;
   }
 }
 
-async function end(left: ProcessIdentity): Promise<void> {
-  for (let waitedMs = 0; await isSameProcessAlive(left); waitedMs += 20) {
-    if (waitedMs > killedWithinMs) {
-      throw new E2dError(`Cannot kill a leftover scratch etcd (process ${left.pid}).`, {
+async function killAndWait(leftover: ProcessIdentity): Promise<void> {
+  for (let waitedMs = 0; await isSameProcessAlive(leftover); waitedMs += 20) {
+    if (waitedMs > killTimeoutMs) {
+      throw new E2dError(`Cannot kill a leftover scratch etcd (process ${leftover.pid}).`, {
         code: 'E2D_ETCD_STUCK',
         remedy: 'Check for an unresponsive disk.',
       });
     }
     try {
-      process.kill(left.pid, 'SIGKILL');
+      process.kill(leftover.pid, 'SIGKILL');
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }

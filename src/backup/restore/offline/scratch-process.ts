@@ -9,11 +9,11 @@ import { classifyExit } from '../../../etcd/process/classify-exit.ts';
 import type { RawExit } from '../../../etcd/process/running-etcd.ts';
 import { keepTail } from './run-tool.ts';
 import { recordScratchProcess } from './scratch-folder.ts';
-import { failed, isMachineFailure } from './tool-failure.ts';
+import { isMachineFailure, restoreFailedError } from './tool-failure.ts';
 
 export interface ScratchOptions {
   readonly binaries: EtcdBinaries;
-  /** A directory from `makeScratchFolder`. It holds the sockets and a record of the process. */
+  /** A directory from `makeScratchDirectory`. It holds the sockets and a record of the process. */
   readonly folder: string;
   /** A data dir that was restored for one member. etcd writes to it. */
   readonly dataDir: string;
@@ -31,9 +31,9 @@ interface ProcessOptions extends ScratchOptions {
   };
 }
 
-const killedWithinMs = 10_000;
+const killTimeoutMs = 10_000;
 /** The timeout for a graceful stop. etcd may have a lot to write to a slow disk. */
-const endedWithinMs = 5 * 60_000;
+const gracefulStopTimeoutMs = 5 * 60_000;
 
 /** etcd requires a port in every URL. For a socket, the port becomes part of the file name. */
 export const sockets = { client: 'client:1', peer: 'peer:1' };
@@ -69,8 +69,8 @@ export class ScratchProcess {
   readonly #log: () => string;
   readonly #exited: Promise<RawExit>;
   readonly #kill = () => this.#child.kill('SIGKILL');
-  #guard: ChildProcess | undefined;
-  #startProblem: Error | undefined;
+  #watchdog: ChildProcess | undefined;
+  #startError: Error | undefined;
   #exit: RawExit | undefined;
 
   constructor(options: ProcessOptions) {
@@ -83,9 +83,9 @@ export class ScratchProcess {
     this.#child = child;
     this.#log = keepTail(child.stderr);
     this.#exited = new Promise((done) => {
-      child.once('error', (problem) => {
+      child.once('error', (error) => {
         if (child.pid !== undefined) return;
-        this.#startProblem = problem;
+        this.#startError = error;
         done({ code: null, signal: null });
       });
       child.once('close', (code, signal) => done({ code, signal }));
@@ -109,7 +109,7 @@ export class ScratchProcess {
 
   async started(): Promise<void> {
     if (this.#child.pid === undefined) return;
-    this.#guard = guardOf(this.#child.pid);
+    this.#watchdog = spawnWatchdog(this.#child.pid);
     await recordScratchProcess(this.#options.folder, this.#child.pid);
   }
 
@@ -117,38 +117,38 @@ export class ScratchProcess {
    * Waits briefly, and throws the reason if etcd has exited. A lost connection is noticed before
    * the exit that caused it.
    */
-  async throwIfEnding(): Promise<void> {
-    await this.#endsWithin(1_000);
-    this.throwIfEnded();
+  async throwIfExiting(): Promise<void> {
+    await this.#exitsWithin(1_000);
+    this.throwIfExited();
   }
 
   /** Throws the reason if etcd has exited. */
-  throwIfEnded(): void {
+  throwIfExited(): void {
     if (this.#exit === undefined) return;
     this.#options.signal.throwIfAborted();
-    throw endOf(this.#exit, this.#startProblem ?? this.#log());
+    throw exitError(this.#exit, this.#startError ?? this.#log());
   }
 
   /** Stops etcd gracefully, so that it commits its pending writes. */
   async end(): Promise<void> {
-    this.throwIfEnded();
+    this.throwIfExited();
     this.#child.kill('SIGTERM');
-    if (await this.#endsWithin(endedWithinMs)) return;
-    throw failed(
-      `The scratch etcd did not finish writing its database within ${endedWithinMs / 1000} s.`,
+    if (await this.#exitsWithin(gracefulStopTimeoutMs)) return;
+    throw restoreFailedError(
+      `The scratch etcd did not finish writing its database within ${gracefulStopTimeoutMs / 1000} s.`,
     );
   }
 
   async kill(): Promise<void> {
     this.#kill();
-    if (await this.#endsWithin(killedWithinMs)) return;
+    if (await this.#exitsWithin(killTimeoutMs)) return;
     throw new E2dError(`Cannot kill the scratch etcd (process ${this.pid}).`, {
       code: 'E2D_ETCD_STUCK',
       remedy: 'Check for an unresponsive disk.',
     });
   }
 
-  async #endsWithin(timeoutMs: number): Promise<boolean> {
+  async #exitsWithin(timeoutMs: number): Promise<boolean> {
     const timer = new AbortController();
     const waited = pause(timeoutMs, false, { signal: timer.signal }).catch(() => false);
     try {
@@ -159,7 +159,7 @@ export class ScratchProcess {
   }
 
   #release(): void {
-    this.#guard?.kill('SIGKILL');
+    this.#watchdog?.kill('SIGKILL');
     process.removeListener('exit', this.#kill);
     this.#options.signal.removeEventListener('abort', this.#kill);
   }
@@ -169,18 +169,19 @@ export class ScratchProcess {
  * Starts a shell that kills etcd if e2d is killed. The shell waits for EOF on its stdin, which e2d
  * holds open and never writes to. Without a shell, `removeStaleScratch` kills etcd later.
  */
-function guardOf(pid: number): ChildProcess {
-  const guard = spawn('/bin/sh', ['-c', `read -r _; kill -9 ${pid}`], {
+function spawnWatchdog(pid: number): ChildProcess {
+  const watchdog = spawn('/bin/sh', ['-c', `read -r _; kill -9 ${pid}`], {
     env: {},
     stdio: ['pipe', 'ignore', 'ignore'],
   });
-  guard.on('error', () => undefined);
-  return guard;
+  watchdog.on('error', () => undefined);
+  return watchdog;
 }
 
-function endOf(exit: RawExit, told: Error | string): E2dError {
-  if (told instanceof Error) return failed(`Cannot start the scratch etcd: ${textOf(told)}.`, told);
-  const { kind, sentence, evidence } = classifyExit(exit, told);
+function exitError(exit: RawExit, errorOrLog: Error | string): E2dError {
+  if (errorOrLog instanceof Error)
+    return restoreFailedError(`Cannot start the scratch etcd: ${textOf(errorOrLog)}.`, errorOrLog);
+  const { kind, sentence, evidence } = classifyExit(exit, errorOrLog);
   const text = `etcd failed to start from the restored snapshot: ${sentence}`;
   if (kind === 'newer-data') {
     return new E2dError(text, {
@@ -188,9 +189,9 @@ function endOf(exit: RawExit, told: Error | string): E2dError {
       remedy: 'Use the etcd version that wrote the snapshot, or a newer one.',
     });
   }
-  const ofData = kind === 'corrupt-data' || kind === 'crashed';
-  if (!ofData || isMachineFailure({ signal: exit.signal, text: evidence ?? '' })) {
-    return failed(text);
+  const isDataError = kind === 'corrupt-data' || kind === 'crashed';
+  if (!isDataError || isMachineFailure({ signal: exit.signal, text: evidence ?? '' })) {
+    return restoreFailedError(text);
   }
   return new E2dError(text, { code: 'E2D_SNAPSHOT_CORRUPT', remedy: 'Use another snapshot.' });
 }

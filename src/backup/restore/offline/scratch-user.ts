@@ -28,7 +28,7 @@ export class ScratchUser {
   }
 
   /** Signs a token for this auth revision. etcd rejects reads with a token for any other. */
-  actAt(authRevision: number): void {
+  setAuthRevision(authRevision: number): void {
     this.#token = this.#sign(authRevision);
   }
 

@@ -6,14 +6,14 @@ import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { compareVersions } from '../../../etcd/binaries/etcd-version.ts';
 import { readBoltFile } from '../../../etcd/data-dir/bolt-file.ts';
 import { etcdEnvironment } from '../../../etcd/flags/etcd-environment.ts';
-import { runTool, type ToolEnd } from './run-tool.ts';
+import { runTool, type ToolResult } from './run-tool.ts';
 import { syncTree } from './sync-tree.ts';
 import {
-  corruptSnapshot,
-  failed,
+  corruptSnapshotError,
+  restoreFailedError,
   toolFailure,
   toolFailureReason,
-  unreadableFile,
+  unreadableFileError,
 } from './tool-failure.ts';
 
 export interface SnapshotStatus {
@@ -78,7 +78,7 @@ const statusSchema = z.object({
 
 /** Wraps etcd's own snapshot tool: etcdutl, or etcdctl in versions where it still does this. */
 export function snapshotTool(binaries: EtcdBinaries): SnapshotTool {
-  const program = programOf(binaries);
+  const binary = toolBinaryOf(binaries);
   // Omit goroutine stacks. Only the reason for a crash is needed.
   const environment = {
     ...etcdEnvironment(process.env),
@@ -86,19 +86,19 @@ export function snapshotTool(binaries: EtcdBinaries): SnapshotTool {
     GOTRACEBACK: 'none',
   };
   const run = (args: readonly string[], signal: AbortSignal, timeoutMs = workTimeoutMs) =>
-    runTool(program(), { args: ['snapshot', ...args], environment, signal, timeoutMs });
+    runTool(binary(), { args: ['snapshot', ...args], environment, signal, timeoutMs });
 
   const status: SnapshotTool['status'] = async (file, { signal }) => {
     await checkHeader(file);
-    const end = await run(['status', resolve(file), '--write-out=json'], signal);
-    if (end.code !== 0) throw toolFailure(program(), file, end);
-    return statusOf(program(), end);
+    const result = await run(['status', resolve(file), '--write-out=json'], signal);
+    if (result.code !== 0) throw toolFailure(binary(), file, result);
+    return parseStatus(binary(), result);
   };
 
   const canBump: SnapshotTool['canBump'] = async ({ signal }) => {
-    const end = await run(['restore', '--help'], signal, helpTimeoutMs);
-    if (end.code !== 0) throw withoutHelp(program(), end);
-    return `${end.stdout}${end.stderr}`.includes('--bump-revision');
+    const result = await run(['restore', '--help'], signal, helpTimeoutMs);
+    if (result.code !== 0) throw helpFailedError(binary(), result);
+    return `${result.stdout}${result.stderr}`.includes('--bump-revision');
   };
 
   const restore: SnapshotTool['restore'] = async (request) => {
@@ -106,17 +106,17 @@ export function snapshotTool(binaries: EtcdBinaries): SnapshotTool {
     signal.throwIfAborted();
     await checkHeader(file);
     if (request.integrity === 'pages') await status(file, { signal });
-    if (bumpRevision !== null && !(await canBump({ signal }))) throw cannotBump(binaries);
-    await intoNewFolder(request, async (target) => {
-      const end = await run(restoreArguments(request, target), signal);
-      if (end.code !== 0) throw toolFailure(program(), file, end);
+    if (bumpRevision !== null && !(await canBump({ signal }))) throw bumpUnsupportedError(binaries);
+    await restoreIntoNewDirectory(request, async (target) => {
+      const result = await run(restoreArguments(request, target), signal);
+      if (result.code !== 0) throw toolFailure(binary(), file, result);
     });
   };
 
   return { status, restore, canBump };
 }
 
-function programOf(binaries: EtcdBinaries): () => string {
+function toolBinaryOf(binaries: EtcdBinaries): () => string {
   const { etcdutl, etcdctl, version } = binaries;
   return () => {
     if (etcdutl !== null) return etcdutl;
@@ -134,20 +134,20 @@ function programOf(binaries: EtcdBinaries): () => string {
  */
 async function checkHeader(file: string): Promise<void> {
   const found = await readBoltFile(file).catch((cause) => {
-    throw unreadableFile(file, textOf(cause), cause);
+    throw unreadableFileError(file, textOf(cause), cause);
   });
-  if (found.kind === 'missing') throw unreadableFile(file, 'no such file');
-  if (found.kind === 'empty') throw corruptSnapshot(file, 'it is empty');
-  if (found.kind === 'damaged') throw corruptSnapshot(file, found.problem);
+  if (found.kind === 'missing') throw unreadableFileError(file, 'no such file');
+  if (found.kind === 'empty') throw corruptSnapshotError(file, 'it is empty');
+  if (found.kind === 'damaged') throw corruptSnapshotError(file, found.problem);
 }
 
-function statusOf(program: string, { stdout }: ToolEnd): SnapshotStatus {
+function parseStatus(binary: string, { stdout }: ToolResult): SnapshotStatus {
   try {
-    const told = statusSchema.parse(JSON.parse(stdout));
-    const { revision, totalKey: keys, totalSize: sizeBytes, hash } = told;
+    const parsed = statusSchema.parse(JSON.parse(stdout));
+    const { revision, totalKey: keys, totalSize: sizeBytes, hash } = parsed;
     return { revision, keys, sizeBytes, hash };
   } catch (cause) {
-    throw new E2dError(`Cannot parse the snapshot status that ${program} printed.`, {
+    throw new E2dError(`Cannot parse the snapshot status that ${binary} printed.`, {
       code: 'E2D_RESTORE_FAILED',
       remedy: "Check that this binary is etcd's etcdutl.",
       cause,
@@ -175,44 +175,49 @@ function restoreArguments(request: RestoreRequest, dataDir: string): string[] {
  * cleanup after a failure never removes other data. etcd's tools insist on creating their target,
  * so they restore into a subdirectory and the data is then moved up.
  */
-async function intoNewFolder(
+async function restoreIntoNewDirectory(
   { dataDir, signal }: RestoreRequest,
   fill: (target: string) => Promise<void>,
 ): Promise<void> {
-  const folder = resolve(dataDir);
-  await mkdir(folder, { mode: 0o700 }).catch((cause: NodeJS.ErrnoException) => {
-    throw cause.code === 'EEXIST' ? targetExists(folder) : restoreFailed(folder, cause);
+  const directory = resolve(dataDir);
+  await mkdir(directory, { mode: 0o700 }).catch((cause: NodeJS.ErrnoException) => {
+    throw cause.code === 'EEXIST'
+      ? targetExistsError(directory)
+      : restoreIntoError(directory, cause);
   });
   try {
-    const target = join(folder, 'restoring');
+    const target = join(directory, 'restoring');
     await fill(target);
-    await rename(join(target, 'member'), join(folder, 'member'));
+    await rename(join(target, 'member'), join(directory, 'member'));
     await rmdir(target);
-    await syncTree(folder, signal);
+    await syncTree(directory, signal);
     signal.throwIfAborted();
-  } catch (problem) {
-    await rm(folder, { recursive: true, force: true });
-    if (signal.aborted || problem instanceof E2dError) throw problem;
-    throw restoreFailed(folder, problem);
+  } catch (error) {
+    await rm(directory, { recursive: true, force: true });
+    if (signal.aborted || error instanceof E2dError) throw error;
+    throw restoreIntoError(directory, error);
   }
 }
 
-function targetExists(folder: string): E2dError {
-  return new E2dError(`Cannot restore into ${folder}: it already exists.`, {
+function targetExistsError(directory: string): E2dError {
+  return new E2dError(`Cannot restore into ${directory}: it already exists.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy: 'Use a directory that does not exist yet.',
   });
 }
 
-function restoreFailed(folder: string, cause: unknown): E2dError {
-  return failed(`Cannot restore the snapshot into ${folder}: ${textOf(cause)}.`, cause);
+function restoreIntoError(directory: string, cause: unknown): E2dError {
+  return restoreFailedError(
+    `Cannot restore the snapshot into ${directory}: ${textOf(cause)}.`,
+    cause,
+  );
 }
 
-function withoutHelp(program: string, end: ToolEnd): E2dError {
-  return failed(`Cannot read the options of ${program}: ${toolFailureReason(end)}.`);
+function helpFailedError(binary: string, result: ToolResult): E2dError {
+  return restoreFailedError(`Cannot read the options of ${binary}: ${toolFailureReason(result)}.`);
 }
 
-function cannotBump({ version }: EtcdBinaries): E2dError {
+function bumpUnsupportedError({ version }: EtcdBinaries): E2dError {
   return new E2dError(`The snapshot tool of etcd ${version} does not support --bump-revision.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy:

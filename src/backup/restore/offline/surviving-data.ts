@@ -4,12 +4,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { E2dError, textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { checkWal } from '../../../etcd/data-dir/check-wal.ts';
-import { stampOf } from '../../../etcd/data-dir/data-stamp.ts';
+import { dataFingerprintOf } from '../../../etcd/data-dir/data-stamp.ts';
 import { readDatabaseEnd } from '../../../etcd/data-dir/database-end.ts';
 import type { LoggedRequest } from '../../../etcd/data-dir/unapplied-writes.ts';
 import { appendRequests } from './append-requests.ts';
 import { restoreScratch, startScratchEtcd } from './scratch-etcd.ts';
-import { makeScratchFolder } from './scratch-folder.ts';
+import { makeScratchDirectory } from './scratch-folder.ts';
 import { canWriteWal } from './wal-versions.ts';
 
 export interface SurvivingDataRequest {
@@ -23,7 +23,7 @@ export interface SurvivingDataRequest {
   readonly signal: AbortSignal;
 }
 
-const attempts = 10;
+const maxAttempts = 10;
 const pauseMs = 500;
 
 /**
@@ -34,14 +34,14 @@ const pauseMs = 500;
  */
 export async function collectSurvivingData(request: SurvivingDataRequest): Promise<void> {
   const { file, workDir, binaries, signal } = request;
-  const folder = await makeScratchFolder(workDir);
+  const folder = await makeScratchDirectory(workDir);
   try {
     const copy = join(folder, 'db');
     const unapplied = await copyWhenUnchanged(request, copy);
     if (unapplied.length === 0) return await rename(copy, file);
-    if (!(await canWriteWal(binaries, signal))) throw untestedWal(request, unapplied.length);
-    const restoring = { binaries, folder, file: copy, integrity: 'pages', signal } as const;
-    const database = await restoreScratch(restoring);
+    if (!(await canWriteWal(binaries, signal))) throw untestedWalError(request, unapplied.length);
+    const restoreOptions = { binaries, folder, file: copy, integrity: 'pages', signal } as const;
+    const database = await restoreScratch(restoreOptions);
     await rm(copy);
     await appendRequests(
       join(database, '../../wal'),
@@ -55,7 +55,7 @@ export async function collectSurvivingData(request: SurvivingDataRequest): Promi
   }
 }
 
-function untestedWal({ member, binaries }: SurvivingDataRequest, entries: number): E2dError {
+function untestedWalError({ member, binaries }: SurvivingDataRequest, entries: number): E2dError {
   const database = join(member, 'snap', 'db');
   return new E2dError(
     `Cannot recover from ${member}: its database lacks ${entries} of the requests in its WAL, ` +
@@ -77,10 +77,10 @@ async function copyWhenUnchanged(
   { member, signal }: SurvivingDataRequest,
   copy: string,
 ): Promise<readonly LoggedRequest[]> {
-  for (let attempt = 0; attempt < attempts; attempt += 1) {
+  for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
     if (attempt > 0) await pause(pauseMs, null, { signal });
     signal.throwIfAborted();
-    const before = await stampOf(member);
+    const before = await dataFingerprintOf(member);
     try {
       await copyFile(join(member, 'snap', 'db'), copy, constants.COPYFILE_FICLONE);
       const { index } = await readDatabaseEnd(copy);
@@ -89,9 +89,9 @@ async function copyWhenUnchanged(
         throw new Error(`its WAL has a gap after entry ${index}, where its database ends`);
       }
       const unapplied = entries.flatMap(({ request }) => request ?? []);
-      if ((await stampOf(member)) === before) return unapplied;
+      if ((await dataFingerprintOf(member)) === before) return unapplied;
     } catch (cause) {
-      if ((await stampOf(member)) !== before) continue;
+      if ((await dataFingerprintOf(member)) !== before) continue;
       throw new E2dError(`Cannot use the data in ${member}: ${textOf(cause)}.`, {
         code: 'E2D_RESTORE_FAILED',
         remedy: 'Nothing was changed. Recover from another survivor or from a snapshot.',

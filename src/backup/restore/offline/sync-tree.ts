@@ -1,22 +1,22 @@
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncFile, syncFolder } from '../../../files/sync-folder.ts';
+import { syncDirectory, syncFile } from '../../../files/sync-folder.ts';
 
 /**
  * Syncs a directory, its content and its entry in its parent, so that it can be renamed safely and
  * survives a power failure.
  */
-export async function syncTree(folder: string, signal: AbortSignal): Promise<void> {
-  await syncInside(folder, signal);
-  await syncFolder(dirname(folder));
+export async function syncTree(directory: string, signal: AbortSignal): Promise<void> {
+  await syncInside(directory, signal);
+  await syncDirectory(dirname(directory));
 }
 
-async function syncInside(folder: string, signal: AbortSignal): Promise<void> {
-  for (const entry of await readdir(folder, { withFileTypes: true })) {
+async function syncInside(directory: string, signal: AbortSignal): Promise<void> {
+  for (const entry of await readdir(directory, { withFileTypes: true })) {
     signal.throwIfAborted();
-    const path = join(folder, entry.name);
+    const path = join(directory, entry.name);
     if (entry.isDirectory()) await syncInside(path, signal);
     else if (entry.isFile()) await syncFile(path);
   }
-  await syncFolder(folder);
+  await syncDirectory(directory);
 }

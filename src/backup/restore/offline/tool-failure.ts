@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { E2dError } from '../../../errors/e2d-error.ts';
-import type { ToolEnd } from './run-tool.ts';
+import type { ToolResult } from './run-tool.ts';
 
 /**
  * Matches errors about exhausted resources or missing permissions. They say nothing about the
@@ -9,10 +9,10 @@ import type { ToolEnd } from './run-tool.ts';
 const machineFailurePattern =
   /no space left|disk quota|permission denied|operation not permitted|read-only file system|cannot allocate memory|out of memory|too many open files|input\/output error|no such file or directory|unknown flag|resource temporarily unavailable|failed to create new OS thread/i;
 
-const sentenceLengthMax = 200;
+const maxMessageLength = 200;
 
 /** Returns the reason that the tool gives for its failure, in one line. */
-export function toolFailureReason({ code, signal, stderr }: Omit<ToolEnd, 'stdout'>): string {
+export function toolFailureReason({ code, signal, stderr }: Omit<ToolResult, 'stdout'>): string {
   const lines = stderr.split('\n').map((line) => line.trim());
   if (lines.some((line) => /expected sha256 \[/.test(line))) {
     return 'its content does not match its trailing SHA-256';
@@ -27,26 +27,26 @@ export function toolFailureReason({ code, signal, stderr }: Omit<ToolEnd, 'stdou
 }
 
 /** Checks whether a process failed because of the machine, rather than its input. */
-export function isMachineFailure(end: {
+export function isMachineFailure(result: {
   readonly signal: string | null;
   readonly text: string;
 }): boolean {
-  return end.signal !== null || machineFailurePattern.test(end.text);
+  return result.signal !== null || machineFailurePattern.test(result.text);
 }
 
 /**
  * Returns the error for a failed run of the tool on `file`: `E2D_SNAPSHOT_CORRUPT`, or else
  * `E2D_RESTORE_FAILED`.
  */
-export function toolFailure(program: string, file: string, end: ToolEnd): E2dError {
-  const [tool, said] = [basename(program), toolFailureReason(end)];
-  if (isMachineFailure({ signal: end.signal, text: end.stderr })) {
-    return failed(`${tool} failed on ${file}: ${said}.`);
+export function toolFailure(binary: string, file: string, result: ToolResult): E2dError {
+  const [tool, reason] = [basename(binary), toolFailureReason(result)];
+  if (isMachineFailure({ signal: result.signal, text: result.stderr })) {
+    return restoreFailedError(`${tool} failed on ${file}: ${reason}.`);
   }
-  return corruptSnapshot(file, `${tool} reports: ${said}`);
+  return corruptSnapshotError(file, `${tool} reports: ${reason}`);
 }
 
-export function corruptSnapshot(file: string, problem: string): E2dError {
+export function corruptSnapshotError(file: string, problem: string): E2dError {
   return new E2dError(`${file} is not a valid snapshot: ${problem}.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',
     remedy: 'Use another snapshot.',
@@ -59,11 +59,11 @@ export function isCorruptSnapshot(problem: unknown): problem is E2dError {
 
 function shortened(text: string): string {
   const plain = text.replace(/\.$/, '');
-  return plain.length > sentenceLengthMax ? `${plain.slice(0, sentenceLengthMax - 1)}…` : plain;
+  return plain.length > maxMessageLength ? `${plain.slice(0, maxMessageLength - 1)}…` : plain;
 }
 
 /** Creates the error for a failure that does not indicate a bad snapshot. */
-export function failed(message: string, cause?: unknown): E2dError {
+export function restoreFailedError(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_RESTORE_FAILED',
     remedy: 'Fix the problem on this machine and try again.',
@@ -71,7 +71,7 @@ export function failed(message: string, cause?: unknown): E2dError {
   });
 }
 
-export function unreadableFile(file: string, problem: string, cause?: unknown): E2dError {
+export function unreadableFileError(file: string, problem: string, cause?: unknown): E2dError {
   return new E2dError(`Cannot read the snapshot ${file}: ${problem}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy: "Check the path and the file's permissions.",

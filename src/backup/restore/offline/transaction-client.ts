@@ -26,13 +26,13 @@ export class TransactionClient {
 
   /** Rejects with an `EtcdFault`. */
   async send(message: Buffer): Promise<TransactionResult> {
-    const lost = (cause?: unknown) =>
+    const connectionLostError = (cause?: unknown) =>
       new EtcdFault('unavailable', 'The connection to the scratch etcd was lost.', cause);
-    if (this.#session.closed || this.#session.destroyed) throw lost();
+    if (this.#session.closed || this.#session.destroyed) throw connectionLostError();
     const request = grpcRequest(this.#session, 'KV/Txn', { message, token: this.#token });
     request.setTimeout(stallMs, () => request.destroy(new Error('etcd did not respond')));
-    const bytes = await grpcResponse(request).catch((problem) => {
-      throw problem instanceof EtcdFault ? problem : lost(problem);
+    const bytes = await grpcResponse(request).catch((error) => {
+      throw error instanceof EtcdFault ? error : connectionLostError(error);
     });
     const response = decodeMessage('TxnResponse', bytes);
     const revision = response.header?.revision.toNumber() ?? 0;

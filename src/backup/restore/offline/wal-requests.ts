@@ -34,15 +34,15 @@ export function requestToGrant({ id, seconds }: Lease): Uint8Array {
 }
 
 /** A client's lease has this id with a chance of one in 2^63. */
-const ownLease = 0x6532_6420_656e_6421n;
+const markerLeaseId = 0x6532_6420_656e_6421n;
 
 /**
  * Yields requests that write to the database and leave nothing behind. etcd saves the index of the
  * last applied entry only together with a write.
  */
-export function* requestsOfEnd(): Generator<Uint8Array> {
-  yield requestToGrant({ id: String(ownLease), seconds: 60 });
-  yield request(kinds.revokeLease, message([1, ownLease]));
+export function* endMarkerRequests(): Generator<Uint8Array> {
+  yield requestToGrant({ id: String(markerLeaseId), seconds: 60 });
+  yield request(kinds.revokeLease, message([1, markerLeaseId]));
 }
 
 /** A `CompactionRequest` is {revision = 1}. */

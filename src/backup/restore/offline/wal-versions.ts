@@ -1,8 +1,8 @@
 import { textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { compareVersions } from '../../../etcd/binaries/etcd-version.ts';
-import { runProgram } from '../../../etcd/binaries/run-program.ts';
-import { failed } from './tool-failure.ts';
+import { runBinary } from '../../../etcd/binaries/run-program.ts';
+import { restoreFailedError } from './tool-failure.ts';
 
 /**
  * The minor versions whose WAL format the tests cover. etcd does not change its files within a
@@ -19,9 +19,12 @@ export async function canWriteWal(binaries: EtcdBinaries, signal: AbortSignal): 
   if (!walVersions.some((minor) => binaries.version.startsWith(`${minor}.`))) return false;
   // `binaries.version` has lost the suffix that marks a pre-release.
   const run = { args: ['--version'], env: {}, signal, timeoutMs: versionTimeoutMs };
-  const output = await runProgram(binaries.etcd, run).catch((problem: unknown) => {
+  const output = await runBinary(binaries.etcd, run).catch((error: unknown) => {
     signal.throwIfAborted();
-    throw failed(`Cannot read the version of ${binaries.etcd}: ${textOf(problem)}.`, problem);
+    throw restoreFailedError(
+      `Cannot read the version of ${binaries.etcd}: ${textOf(error)}.`,
+      error,
+    );
   });
   return !preRelease.test(output);
 }

@@ -10,7 +10,7 @@ import {
   scratchDatabase,
   startScratchEtcd,
 } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
-import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';
+import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import { snapshotTool } from '../../../../src/backup/restore/offline/snapshot-tool.ts';
 import { refuseWritesAfterCopy } from '../../../../src/backup/restore/version-copy.ts';
 import { locateEtcd } from '../../../../src/etcd/binaries/locate.ts';
@@ -55,7 +55,7 @@ test.for([binaries.version, '3.4.23'])(
     const seenRevision = 1_000_000_050;
     const request = { file: snapshot.file, from: binaries, to, seenRevision, signal };
     const found = await copyForVersion({ ...request, workDir: snapshot.dir }, async (copy) => {
-      const folder = await makeScratchFolder(snapshot.dir);
+      const folder = await makeScratchDirectory(snapshot.dir);
       const parts = { binaries: to, folder, signal };
       await restoreScratch({ ...parts, file: copy.file, integrity: 'pages' });
       const etcd = await startScratchEtcd(parts);
@@ -83,7 +83,7 @@ test('S2: no lease expires during the copy, however long it takes', async () => 
   const short = await takeSnapshot({ leased: ['key-2'], leaseSeconds });
   onTestFinished(() => short.clear());
   const serve = async (isRestored: boolean) => {
-    const folder = await makeScratchFolder(short.dir);
+    const folder = await makeScratchDirectory(short.dir);
     const parts = { binaries, folder, signal };
     if (isRestored) await restoreScratch({ ...parts, file: short.file, integrity: 'trailer' });
     const database = scratchDatabase(folder);

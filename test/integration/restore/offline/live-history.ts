@@ -11,7 +11,7 @@ import {
   type ScratchEtcd,
   startScratchEtcd,
 } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
-import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';
+import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import type { EtcdBinaries } from '../../../../src/etcd/binaries/etcd-binaries.ts';
 import type { KeyspaceHash } from '../../../../src/etcd/client/endpoint.ts';
 import { startEtcdCluster } from '../../../support/etcd-launcher.ts';
@@ -71,7 +71,7 @@ export async function liveHistory(method: Method, options: LiveOptions) {
 
   /** Serves the result of the last replay. */
   async function serve<T>(look: (etcd: ScratchEtcd) => Promise<T>): Promise<T> {
-    const parts = { binaries, folder: await makeScratchFolder(folder), signal };
+    const parts = { binaries, folder: await makeScratchDirectory(folder), signal };
     await restoreScratch({ ...parts, file, integrity: 'known' });
     const etcd = await startScratchEtcd(parts);
     try {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
-import { BrokenChain } from '../../../../src/backup/chain/broken-chain.ts';
+import { BrokenChangeLogError } from '../../../../src/backup/chain/broken-chain.ts';
 import { TransactionClient } from '../../../../src/backup/restore/offline/transaction-client.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
@@ -146,7 +146,7 @@ describe.each(methods)('replay through the %s', (method) => {
     ];
     for (const changes of broken) {
       const problem = await replay(changes).catch((thrown: unknown) => thrown);
-      expect(problem).toBeInstanceOf(BrokenChain);
+      expect(problem).toBeInstanceOf(BrokenChangeLogError);
       expect(problem).toMatchObject({ lastGoodRevision: 3 });
     }
     const outage = new E2dError('No answer.', { code: 'E2D_STORE_UNREACHABLE' });

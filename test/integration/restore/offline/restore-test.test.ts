@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { defectOf, reportedTestOutcome } from '../../../../machines/backup/defects.ts';
-import { dataKey, isProofFile } from '../../../../src/backup/catalogue/layout.ts';
+import { dataKey, isRestoreTestFile } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { transactionOf } from '../../../../src/backup/restore/offline/change-transaction.ts';
 import { proveSnapshot } from '../../../../src/backup/restore/offline/prove-snapshot.ts';
@@ -60,7 +60,7 @@ async function backup() {
     const workDir = await mkdtemp(join(snapshot.dir, 'work-'));
     return restoreTestEntry(await entry(), { snapshots, workDir, clock, binaries, signal });
   };
-  const results = async () => (await readdir(join(folder, record.id))).filter(isProofFile);
+  const results = async () => (await readdir(join(folder, record.id))).filter(isRestoreTestFile);
   return { entry, prove, results, revision };
 }
 

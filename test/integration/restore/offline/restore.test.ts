@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { readRestored } from '../../../../src/backup/restore/offline/read-restored.ts';
+import { verifyRestoredDataDir } from '../../../../src/backup/restore/offline/read-restored.ts';
 import { startScratchEtcd } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
-import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';
+import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import {
   type RestoreRequest,
   snapshotTool,
@@ -90,11 +90,11 @@ describe('a restore', () => {
       await tool.restore(wanted);
       expect(await readdir(wanted.dataDir)).toEqual(['member']);
       expect((await stat(wanted.dataDir)).mode & 0o777).toBe(0o700);
-      found.push(await readRestored(wanted.dataDir));
+      found.push(await verifyRestoredDataDir(wanted.dataDir));
     }
     const otherToken = request({ peerUrl: urls[0] ?? '', initialCluster, token: 'another' });
     await tool.restore(otherToken);
-    const other = await readRestored(otherToken.dataDir);
+    const other = await verifyRestoredDataDir(otherToken.dataDir);
     const id = expect.stringMatching(/^[0-9a-f]{14,16}$/);
     expect(found).toEqual([
       { memberId: id, clusterId: id },
@@ -107,10 +107,10 @@ describe('a restore', () => {
   });
 
   test('reports the same IDs that etcd then uses', async () => {
-    const folder = await makeScratchFolder(snapshot.dir);
+    const folder = await makeScratchDirectory(snapshot.dir);
     const wanted = request({ dataDir: join(folder, 'data') });
     await tool.restore(wanted);
-    const told = await readRestored(wanted.dataDir);
+    const told = await verifyRestoredDataDir(wanted.dataDir);
     const etcd = await startScratchEtcd({ binaries, folder, signal, ...wanted });
     expect(etcd.ids).toEqual(told);
     await etcd.stop();
@@ -141,7 +141,7 @@ describe('a restore', () => {
     await expect(tool.restore(strict)).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
     const lenient = request({ file, integrity: 'pages' });
     await tool.restore(lenient);
-    await readRestored(lenient.dataDir);
+    await verifyRestoredDataDir(lenient.dataDir);
   });
 
   test('refuses an existing directory and leaves it unchanged', async () => {
@@ -193,7 +193,7 @@ describe('a revision bump', () => {
   });
 
   test.skipIf(!can)('cancels a watch from an old revision', async () => {
-    const folder = await makeScratchFolder(snapshot.dir);
+    const folder = await makeScratchDirectory(snapshot.dir);
     const wanted = request({ dataDir: join(folder, 'data'), bumpRevision: 1_000_000 });
     await tool.restore(wanted);
     const etcd = await startScratchEtcd({ binaries, folder, signal, ...wanted });

@@ -1,13 +1,13 @@
 /** Starts a scratch etcd in the given directory, prints its process ID, and runs until killed. */
 import { join } from 'node:path';
 import { startScratchEtcd } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
-import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';
+import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import { snapshotTool } from '../../../../src/backup/restore/offline/snapshot-tool.ts';
 import { binaries } from './snapshots.ts';
 
 const [file = '', parentDir = '', action] = process.argv.slice(2);
 const { signal } = new AbortController();
-const folder = await makeScratchFolder(parentDir);
+const folder = await makeScratchDirectory(parentDir);
 const dataDir = join(folder, 'data');
 await snapshotTool(binaries).restore({
   file,

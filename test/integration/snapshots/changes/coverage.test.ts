@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
-import { listChain } from '../../../../src/backup/chain/stored-chain.ts';
+import { listChangeLog } from '../../../../src/backup/chain/stored-chain.ts';
 import { losesDeletions } from '../../../../src/backup/change-log/lost-deletions.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
@@ -26,7 +26,7 @@ afterAll(async () => {
 const until = <T>(what: string, find: () => T | Promise<T>) =>
   waitUntil(async () => find(), { what, withinMs: 30_000, everyMs: 20 });
 
-const chain = () => listChain(etcd.objects, etcd.record, { keys: [key], signal });
+const chain = () => listChangeLog(etcd.objects, etcd.record, { keys: [key], signal });
 
 const idleAfter = (timeMs: number) =>
   until('an idle record', async () =>

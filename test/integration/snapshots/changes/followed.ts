@@ -6,9 +6,9 @@ import type { CoverageRecord } from '../../../../machines/backup/coverage-record
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
-import { readChain } from '../../../../src/backup/chain/read-chain.ts';
-import { listChain } from '../../../../src/backup/chain/stored-chain.ts';
-import { ChangeKeeper } from '../../../../src/backup/change-log/change-keeper.ts';
+import { readChangeLog } from '../../../../src/backup/chain/read-chain.ts';
+import { listChangeLog } from '../../../../src/backup/chain/stored-chain.ts';
+import { ContinuousBackup } from '../../../../src/backup/change-log/change-keeper.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
 import { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
@@ -72,7 +72,7 @@ export class FollowedEtcd {
   /** Waits until etcd's latest revision is stored, and returns all stored revisions. */
   async stored(): Promise<readonly StoredRevision[]> {
     const { revision } = await this.endpoint.status();
-    const list = () => listChain(this.objects, this.record, { keys: [key], signal });
+    const list = () => listChangeLog(this.objects, this.record, { keys: [key], signal });
     await waitUntil(async () => (await list()).end.revision >= revision, {
       what: `revision ${revision} is stored`,
       withinMs: 30_000,
@@ -80,12 +80,12 @@ export class FollowedEtcd {
     });
     const chain = await list();
     const found: StoredRevision[] = [];
-    for await (const one of readChain(this.objects, chain, { signal })) found.push(one);
+    for await (const one of readChangeLog(this.objects, chain, { signal })) found.push(one);
     return found;
   }
 
   async records(kind: CoverageRecord['kind']): Promise<readonly CoverageRecord[]> {
-    const { coverage } = await listChain(this.objects, this.record, { keys: [key], signal });
+    const { coverage } = await listChangeLog(this.objects, this.record, { keys: [key], signal });
     return coverage.filter((one) => one.kind === kind);
   }
 
@@ -119,7 +119,7 @@ interface NodeParts {
 }
 
 export class FollowingNode {
-  readonly keeper: ChangeKeeper;
+  readonly keeper: ContinuousBackup;
   readonly told: FollowedChanges[] = [];
   readonly problems: string[] = [];
   readonly #ending = new AbortController();
@@ -131,7 +131,7 @@ export class FollowingNode {
     const catalogue = { store: { objects }, list: async () => ({ entries }) } as unknown;
     const open = async () => ({ catalogue: catalogue as Catalogue, keys: [key] });
     const onProblem = (sentence: string) => this.problems.push(sentence);
-    this.keeper = new ChangeKeeper({
+    this.keeper = new ContinuousBackup({
       clock: systemClock,
       files: segmentFilesIn(stateDir),
       config: { backupDelayMs: delayMs },

@@ -5,10 +5,10 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
-import { readChain } from '../../../../src/backup/chain/read-chain.ts';
-import { listChain } from '../../../../src/backup/chain/stored-chain.ts';
-import { ChangeKeeper } from '../../../../src/backup/change-log/change-keeper.ts';
-import { latestLog } from '../../../../src/backup/change-log/continue-behind.ts';
+import { readChangeLog } from '../../../../src/backup/chain/read-chain.ts';
+import { listChangeLog } from '../../../../src/backup/chain/stored-chain.ts';
+import { ContinuousBackup } from '../../../../src/backup/change-log/change-keeper.ts';
+import { findLatestLogBase } from '../../../../src/backup/change-log/continue-behind.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
@@ -50,7 +50,7 @@ async function followed() {
   const record = saved['record'] as SnapshotRecord;
   const catalogue = new Catalogue(openFileStore(folder));
   const stateDir = await mkdtemp(join(cluster.folder, 'state-'));
-  const keeper = new ChangeKeeper({
+  const keeper = new ContinuousBackup({
     clock: hurried,
     files: segmentFilesIn(stateDir),
     config: { backupDelayMs: 60_000 },
@@ -72,9 +72,9 @@ async function followed() {
     await history.steps(10);
     await keeper.store(signal);
     const { objects } = catalogue.store;
-    const chain = await listChain(objects, record, { keys: [], signal });
+    const chain = await listChangeLog(objects, record, { keys: [], signal });
     const stored = [];
-    for await (const change of readChain(objects, chain, { signal })) stored.push(change);
+    for await (const change of readChangeLog(objects, chain, { signal })) stored.push(change);
     return { stored, segments: chain.segments.length };
   };
   const writeUntil = (what: string, isSo: (found: Awaited<ReturnType<typeof write>>) => boolean) =>
@@ -112,7 +112,7 @@ test('a change log without segments is continued only if etcd has the hash of it
   await endpoint.put('/while', 'no node follows');
   const find = () => {
     const view = { catalogue: new Catalogue(openFileStore(folder)), keys: [] };
-    return latestLog(view, { lineage: record.lineage, endpoint, signal });
+    return findLatestLogBase(view, { lineage: record.lineage, endpoint, signal });
   };
   expect(await find()).toMatchObject({ id: record.id });
   const other = { ...record, hashKv: { ...record.hashKv, hash: 1 } };

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
-import { readChain } from '../../../../src/backup/chain/read-chain.ts';
-import { listChain } from '../../../../src/backup/chain/stored-chain.ts';
+import { readChangeLog } from '../../../../src/backup/chain/read-chain.ts';
+import { listChangeLog } from '../../../../src/backup/chain/stored-chain.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
@@ -16,8 +16,8 @@ async function revisionsIn({ folder, shelf }: FileTestStore): Promise<Map<number
   const { objects } = openFileStore(folder);
   const found = new Map<number, StoredRevision>();
   for (const record of await shelf.snapshots()) {
-    const chain = await listChain(objects, record, { keys: [], signal });
-    for await (const one of readChain(objects, chain, { signal })) found.set(one.revision, one);
+    const chain = await listChangeLog(objects, record, { keys: [], signal });
+    for await (const one of readChangeLog(objects, chain, { signal })) found.set(one.revision, one);
   }
   return found;
 }

@@ -4,10 +4,13 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { dataKey, metaKey } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
-import { MARK_FILE, markStore } from '../../../../src/backup/catalogue/store-mark.ts';
-import { recogniser, rememberNewest } from '../../../../src/backup/snapshots/recognise-store.ts';
+import { markStore, STORE_MARKER_FILE } from '../../../../src/backup/catalogue/store-mark.ts';
+import {
+  rememberNewest,
+  storeIdentityVerifier,
+} from '../../../../src/backup/snapshots/recognise-store.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
-import { markPathOf, readMark } from '../../../../src/disk/machine-mark.ts';
+import { markerPathOf, readMachineMarker } from '../../../../src/disk/machine-mark.ts';
 import { bodyOf, bounds } from './s3-fixture.ts';
 
 async function temporary(): Promise<string> {
@@ -27,13 +30,13 @@ async function acquainted() {
   const open = () =>
     new Catalogue(
       openFileStore(share),
-      recogniser({ url, node, onProblem: (problem) => problems.push(problem) }),
+      storeIdentityVerifier({ url, node, onProblem: (problem) => problems.push(problem) }),
     );
   const catalogue = open();
   expect((await catalogue.list(bounds())).mark).toBeNull();
   const id = await markStore(catalogue.store.objects, bounds());
   expect((await catalogue.list(bounds())).mark).toEqual({ id });
-  expect((await readMark(node))?.store).toEqual({ url, id });
+  expect((await readMachineMarker(node))?.store).toEqual({ url, id });
   expect(problems).toEqual([]);
   return { share, node, open, catalogue };
 }
@@ -44,7 +47,7 @@ test('a bare mount point is not the store that was used there, and takes nothing
   await mkdir(share);
   const late = catalogue.store.objects.create('late', bodyOf('x'), bounds());
   await expect(late).rejects.toThrow('its disk was mounted or unmounted');
-  const remembered = await markPathOf(node);
+  const remembered = await markerPathOf(node);
   for (const one of [catalogue, open()]) {
     await expect(one.list(bounds())).rejects.toMatchObject({
       code: 'E2D_STORE_STRANGE',
@@ -66,9 +69,9 @@ test('a different backup store at the same path is refused until the node’s re
   await expect(open().list(bounds())).rejects.toThrow(
     'is not the backup store that this node used before',
   );
-  await rm((await markPathOf(node)) ?? '');
+  await rm((await markerPathOf(node)) ?? '');
   await open().list(bounds());
-  expect((await readMark(node))?.store).not.toBeNull();
+  expect((await readMachineMarker(node))?.store).not.toBeNull();
 });
 
 test('a backup store that lacks the newest known snapshot is reported as a problem', async () => {
@@ -94,13 +97,13 @@ test('a backup store is recognized by its newest snapshot if a lifecycle rule de
     await objects.create(key, bodyOf('x'), bounds());
   }
   await rememberNewest({ url: `file://${share}`, node }, newest);
-  await objects.remove(MARK_FILE, bounds());
+  await objects.remove(STORE_MARKER_FILE, bounds());
   expect((await open().list(bounds())).mark).toBeNull();
   const id = await markStore(objects, bounds());
   expect(await open().mark(bounds())).toEqual({ id });
-  expect((await readMark(node))?.store).toMatchObject({ id, newest });
+  expect((await readMachineMarker(node))?.store).toMatchObject({ id, newest });
   await objects.remove(metaKey(newest.id), bounds());
-  await objects.remove(MARK_FILE, bounds());
+  await objects.remove(STORE_MARKER_FILE, bounds());
   await expect(open().list(bounds())).rejects.toMatchObject({ code: 'E2D_STORE_STRANGE' });
 });
 
@@ -123,15 +126,15 @@ test('S1: after a move to another backup store, the newest snapshot of the old o
   const problem = expect.stringContaining(
     `was in file://${share} and is missing from this backup store`,
   );
-  const list = () => new Catalogue(openFileStore(other), recogniser(use)).list(bounds());
+  const list = () => new Catalogue(openFileStore(other), storeIdentityVerifier(use)).list(bounds());
   expect((await list()).problems).toEqual([problem]);
   await markStore(objects, bounds());
   expect([(await list()).problems, (await list()).problems]).toEqual([[problem], [problem]]);
-  const visitor = recogniser({ ...use, url: 'file:///third', isVisitor: true });
+  const visitor = storeIdentityVerifier({ ...use, url: 'file:///third', isVisitor: true });
   expect(await visitor(null, async () => false)).toBeNull();
   await rememberNewest(
     { url, node },
     { ...newest, id: '2026-01-02T00:00:00Z-000000000009-abcdef' },
   );
-  expect((await readMark(node))?.store?.newest).not.toHaveProperty('seenAt');
+  expect((await readMachineMarker(node))?.store?.newest).not.toHaveProperty('seenAt');
 });

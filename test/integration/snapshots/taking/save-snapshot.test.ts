@@ -12,7 +12,7 @@ import { dataKey } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { unpackSnapshot } from '../../../../src/backup/formats/unpack-snapshot.ts';
-import { sourceOf } from '../../../../src/backup/snapshots/source-of.ts';
+import { snapshotSourceOf } from '../../../../src/backup/snapshots/source-of.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import type { Bounds, OpenStore } from '../../../../src/backup/store/object-store.ts';
 import {
@@ -63,7 +63,7 @@ async function emptyStore(): Promise<OpenStore> {
 
 function optionsFor(store: OpenStore, more: Partial<SaveSnapshotOptions> = {}) {
   return {
-    source: sourceOf(endpoint),
+    source: snapshotSourceOf(endpoint),
     store,
     describe: {
       lineage: 'line',
@@ -79,7 +79,7 @@ function optionsFor(store: OpenStore, more: Partial<SaveSnapshotOptions> = {}) {
     past: { newest: null, isInDoubt: false },
     signal,
     wallTime: () => new Date(),
-    drawSuffix: () => randomBytes(3).toString('hex'),
+    randomSuffix: () => randomBytes(3).toString('hex'),
     ...more,
   } satisfies SaveSnapshotOptions;
 }
@@ -236,7 +236,7 @@ describe('an unfinished snapshot', () => {
     let killed: Promise<void> | undefined;
     const saving = saveSnapshot(
       optionsFor(store, {
-        source: sourceOf(dying),
+        source: snapshotSourceOf(dying),
         onProgress: ({ phase }) => {
           if (phase === 'streaming') killed ??= member.kill();
         },
@@ -255,7 +255,7 @@ describe('a snapshot in a file', () => {
     const path = join(folder, 'local.db');
     await writeFile(path, 'the one before');
     const saved = await saveToFile({
-      source: sourceOf(endpoint),
+      source: snapshotSourceOf(endpoint),
       path,
       compression: 'none',
       signal,
@@ -267,7 +267,7 @@ describe('a snapshot in a file', () => {
 
   test('can be compressed', async () => {
     const path = join(folder, 'local.db.gz');
-    await saveToFile({ source: sourceOf(endpoint), path, compression: 'gzip', signal });
+    await saveToFile({ source: snapshotSourceOf(endpoint), path, compression: 'gzip', signal });
     const unzipped = join(folder, 'unzipped.db');
     await writeFile(unzipped, gunzipSync(await readFile(path)));
     expect(await statusOf(unzipped)).toMatchObject({ revision: valueCount + 1 });
@@ -281,7 +281,7 @@ describe('a snapshot in a file', () => {
       await writeFile(path, 'the one before');
       const stopping = new AbortController();
       const saving = saveToFile({
-        source: sourceOf(endpoint),
+        source: snapshotSourceOf(endpoint),
         path,
         compression: 'none',
         signal: stopping.signal,

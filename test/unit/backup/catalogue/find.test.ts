@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { inOrder } from '../../../../machines/backup/snapshot-order.ts';
+import { sortSnapshots } from '../../../../machines/backup/snapshot-order.ts';
 import { findEntry } from '../../../../src/backup/catalogue/find.ts';
 import type { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { buildEntry, etcdManagerEntry, NOW_MS, singleEntry } from './build-entries.ts';
 
 const newest = buildEntry({ takenAtMs: NOW_MS, revision: 101, suffix: 'bbbbbb' });
 const before = buildEntry({ takenAtMs: NOW_MS - 60_000, suffix: 'aaaaaa' });
-const entries = inOrder([newest, before, etcdManagerEntry, singleEntry]);
+const entries = sortSnapshots([newest, before, etcdManagerEntry, singleEntry]);
 
 function errorOf(text: string, among = entries): E2dError {
   try {
@@ -40,11 +40,11 @@ describe('"latest" is the snapshot that a lost cluster would be restored from', 
   const ofOther = buildEntry({ takenAtMs: NOW_MS + 2000, revision: 999, lineage: 'fir' });
 
   test('regardless of a wrong clock', () => {
-    expect(findEntry(inOrder([ofTheFuture, ...entries]), 'latest')).toBe(newest);
+    expect(findEntry(sortSnapshots([ofTheFuture, ...entries]), 'latest')).toBe(newest);
   });
 
   test('after the cluster was rolled back and continued at lower revisions', () => {
-    expect(findEntry(inOrder([rolledBack, ...entries]), 'latest')).toBe(rolledBack);
+    expect(findEntry(sortSnapshots([rolledBack, ...entries]), 'latest')).toBe(rolledBack);
   });
 
   test('skipping a snapshot that is known to be damaged', () => {

@@ -9,7 +9,7 @@ import {
   backupMetaSchema,
   renderBackupMeta,
 } from '../../../../src/backup/catalogue/backup-meta.ts';
-import { isProofFile, proofKey } from '../../../../src/backup/catalogue/layout.ts';
+import { isRestoreTestFile, restoreTestKey } from '../../../../src/backup/catalogue/layout.ts';
 
 describe('the id of a snapshot', () => {
   const parts = { takenAtMs: Date.parse('2026-11-21T10:00:00Z'), revision: 12345 };
@@ -64,11 +64,11 @@ describe('the id of a snapshot', () => {
 });
 
 test('a restore test record is recognized by its file name', () => {
-  const key = proofKey('id', Date.parse('2026-11-21T10:00:00Z'));
+  const key = restoreTestKey('id', Date.parse('2026-11-21T10:00:00Z'));
   expect(key).toBe('id/e2d.proof-20261121T100000Z.json');
-  expect(isProofFile('e2d.proof-20261121T100000Z.json')).toBe(true);
-  expect(isProofFile('e2d.proof-20261121T100000Z.json.tmp')).toBe(false);
-  expect(isProofFile('e2d.json')).toBe(false);
+  expect(isRestoreTestFile('e2d.proof-20261121T100000Z.json')).toBe(true);
+  expect(isRestoreTestFile('e2d.proof-20261121T100000Z.json.tmp')).toBe(false);
+  expect(isRestoreTestFile('e2d.json')).toBe(false);
 });
 
 const spec = { memberCount: 3, etcdVersion: '3.5.7' };

@@ -3,9 +3,9 @@ import {
   dataKey,
   META_FILE,
   metaKey,
-  proofKey,
   RECORD_FILE,
   recordKey,
+  restoreTestKey,
   uploadMarkerKey,
 } from '../../../../src/backup/catalogue/layout.ts';
 import {
@@ -51,7 +51,7 @@ function keysOf(...records: ReturnType<typeof buildRecord>[]): string[] {
 describe('pruning', () => {
   test('removes only the directories that the plan selects', async () => {
     const store = fill(newest, middle, oldest, ofOther);
-    store.put(proofKey(oldest.id, NOW_MS), '{}');
+    store.put(restoreTestKey(oldest.id, NOW_MS), '{}');
     const { removed, failed, plan } = await prune(store);
     expect(store.keys).toEqual(keysOf(newest, ofOther));
     expect(removed.map(({ id }) => id).sort()).toEqual([oldest.id, middle.id]);

@@ -4,8 +4,8 @@ import { nameOfSegment } from '../../../../machines/backup/chain.ts';
 import {
   dataKey,
   metaKey,
-  proofKey,
   recordKey,
+  restoreTestKey,
   uploadMarkerKey,
 } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
@@ -102,8 +102,8 @@ describe('a listing', () => {
     const early = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
     const late = buildRecord({ takenAtMs: NOW_MS, revision: 900 });
     const store = new MemoryStore({ ...objectsOf(early), ...objectsOf(late) });
-    store.put(proofKey(early.id, NOW_MS), JSON.stringify(buildProof('failed')));
-    store.put(proofKey(early.id, NOW_MS + 1000), JSON.stringify(buildProof('proven')));
+    store.put(restoreTestKey(early.id, NOW_MS), JSON.stringify(buildProof('failed')));
+    store.put(restoreTestKey(early.id, NOW_MS + 1000), JSON.stringify(buildProof('proven')));
     const { entries, problems, unfinished } = await listingOf(store);
     expect(entries).toEqual([
       {
@@ -295,8 +295,8 @@ describe('an unusable snapshot is skipped with a message', () => {
 
   test('but an unreadable restore test record keeps the snapshot and the previous test', async () => {
     const store = new MemoryStore(objectsOf(record));
-    store.put(proofKey(id, NOW_MS), JSON.stringify(buildProof('proven')));
-    store.put(proofKey(id, NOW_MS + 1000), '{');
+    store.put(restoreTestKey(id, NOW_MS), JSON.stringify(buildProof('proven')));
+    store.put(restoreTestKey(id, NOW_MS + 1000), '{');
     const { entries, problems } = await listingOf(store);
     expect(entries).toMatchObject([{ id, proof: { outcome: 'proven' } }]);
     expect(problems).toEqual([

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { readChain } from '../../../../src/backup/chain/read-chain.ts';
+import { readChangeLog } from '../../../../src/backup/chain/read-chain.ts';
 import { RunningHash } from '../../../../src/backup/chain/running-hash.ts';
-import { listChain } from '../../../../src/backup/chain/stored-chain.ts';
+import { listChangeLog } from '../../../../src/backup/chain/stored-chain.ts';
 import type { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 import { keyOf } from '../formats/samples.ts';
@@ -16,14 +16,14 @@ const range = (first: number, last: number) =>
 async function chainIn(objects: MemoryStore, key: SnapshotKey | null = null) {
   const { snapshotId: id, lineage, revision } = start;
   const record = { id, lineage, revision, encryptionKeyId: key?.id ?? null } as SnapshotRecord;
-  return listChain(objects, record, { keys: key === null ? [] : [keyOf(9), key], signal });
+  return listChangeLog(objects, record, { keys: key === null ? [] : [keyOf(9), key], signal });
 }
 
 async function readAll(objects: MemoryStore, key: SnapshotKey | null = null, to?: number) {
   const found: StoredRevision[] = [];
   const chain = await chainIn(objects, key);
   const reading = { signal, ...(to === undefined ? {} : { to }) };
-  for await (const revision of readChain(objects, chain, reading)) found.push(revision);
+  for await (const revision of readChangeLog(objects, chain, reading)) found.push(revision);
   return found;
 }
 
@@ -106,7 +106,7 @@ describe('stored changes', () => {
     objects.put(objects.keys[0] ?? '', Buffer.from('not to be read'));
     const found: StoredRevision[] = [];
     const reading = { signal, from: chain.segments[1] };
-    for await (const revision of readChain(objects, chain, reading)) found.push(revision);
+    for await (const revision of readChangeLog(objects, chain, reading)) found.push(revision);
     expect(found).toEqual(range(13, 14));
   });
 

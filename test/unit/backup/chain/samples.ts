@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import type { StoredEvent, StoredRevision } from '../../../../machines/backup/chain.ts';
-import { type ChainStart, RunningHash } from '../../../../src/backup/chain/running-hash.ts';
+import { type ChangeLogBase, RunningHash } from '../../../../src/backup/chain/running-hash.ts';
 import { SegmentWriter } from '../../../../src/backup/chain/segment-writer.ts';
 import { storeSegment } from '../../../../src/backup/chain/store-segment.ts';
 import type { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import type { ObjectStore } from '../../../../src/backup/store/object-store.ts';
 import { temporaryFolder } from '../formats/samples.ts';
 
-export const start: ChainStart = { lineage: 'one', snapshotId: 'full', revision: 10 };
+export const start: ChangeLogBase = { lineage: 'one', snapshotId: 'full', revision: 10 };
 
 export function putOf(key: string, value: string, more: object = {}): StoredEvent {
   const [createRevision, version] = [11, 1];
@@ -22,7 +22,7 @@ export function revisionOf(revision: number, events: readonly StoredEvent[] = []
 }
 
 export interface Written {
-  readonly from: ChainStart;
+  readonly from: ChangeLogBase;
   readonly key: SnapshotKey | null;
   readonly hash?: RunningHash;
 }

@@ -3,24 +3,24 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { RunningHash } from '../../../../src/backup/chain/running-hash.ts';
-import { whyEnded } from '../../../../src/backup/change-log/chain-end.ts';
+import { changeLogEndReason } from '../../../../src/backup/change-log/chain-end.ts';
 import { ChangeFollower } from '../../../../src/backup/change-log/change-follower.ts';
 import { ChangeSpool } from '../../../../src/backup/change-log/change-spool.ts';
 import { CommitTimes } from '../../../../src/backup/change-log/commit-times.ts';
 import { losesDeletions } from '../../../../src/backup/change-log/lost-deletions.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
-import { StoreUse } from '../../../../src/backup/change-log/store-use.ts';
+import { StoreUsageMeter } from '../../../../src/backup/change-log/store-use.ts';
 import { UsersWatch } from '../../../../src/backup/change-log/watch-users.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
-import type { WatchAnswer, WatchedEvent } from '../../../../src/etcd/client/watch-messages.ts';
+import type { WatchedEvent, WatchResponse } from '../../../../src/etcd/client/watch-messages.ts';
 import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
 
 const { signal } = new AbortController();
 const start = { lineage: 'one', snapshotId: 'full', revision: 10 };
 
 const leasedKey = Buffer.from('12');
-const told = (revisions: readonly number[], more: Partial<WatchAnswer> = {}): WatchAnswer => ({
+const told = (revisions: readonly number[], more: Partial<WatchResponse> = {}): WatchResponse => ({
   revision: 12,
   events: revisions.map((revision) => ({
     revision,
@@ -46,7 +46,7 @@ const leased = leasedBy('7');
 const held = { ...told([]), events: [leasedBy('8')] };
 
 /** Runs the follower once for each list of responses. Each watch fails after its last response. */
-async function follow(...watches: (readonly WatchAnswer[])[]) {
+async function follow(...watches: (readonly WatchResponse[])[]) {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-follower-'));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   const spool = new ChangeSpool(segmentFilesIn(folder));
@@ -81,10 +81,10 @@ async function follow(...watches: (readonly WatchAnswer[])[]) {
   const problems: unknown[] = [];
   for (const _ of watches) await follower.follow(ending.signal).catch((one) => problems.push(one));
   const segments = spool.waiting.map(({ name }) => `${name.first}-${name.last}`);
-  return { asked, leases, segments, ended: problems.map(whyEnded) };
+  return { asked, leases, segments, ended: problems.map(changeLogEndReason) };
 }
 
-test.each<[string, WatchAnswer[][], object]>([
+test.each<[string, WatchResponse[][], object]>([
   [
     'resumes after the last received revision, and reads that one again',
     [
@@ -183,7 +183,7 @@ test.each([
 
 test('monthly usage is extrapolated from the last hour', () => {
   let nowMs = 0;
-  const use = new StoreUse({ nowMs: () => nowMs });
+  const use = new StoreUsageMeter({ nowMs: () => nowMs });
   expect(use.monthly()).toEqual({ requests: 0, bytes: 0 });
   for (; nowMs < 7_200_000; nowMs += 5_000) use.note(1_000);
   expect(use.monthly()).toEqual({ requests: 517_680, bytes: 517_680_000 });

@@ -7,7 +7,7 @@ import {
   snapshotWarnings,
 } from '../../../../src/backup/reports/snapshot-status.ts';
 import type { RestorePoints } from '../../../../src/backup/snapshots/store-watch.ts';
-import { backupSentence } from '../../../../src/cli/snapshot/outlook.ts';
+import { describeBackup } from '../../../../src/cli/snapshot/outlook.ts';
 import { settings, status } from '../../../support/builders.ts';
 import { probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -81,12 +81,12 @@ test('R7: a hanging upload and its recovery appear in the status and the log', (
   expect([at(50, 905), snapshotWarnings(shown()), log]).toEqual([40, [], []]);
   expect(at(130, 905)).toBe(120);
   expect(snapshotWarnings(shown())).toEqual([expect.stringContaining('the backup is 2m behind')]);
-  expect(backupSentence({ snapshots: shown() })).toBe(
+  expect(describeBackup({ snapshots: shown() })).toBe(
     'UNHEALTHY, 2m behind (restorable up to revision 900, unhealthy after 40s)',
   );
   const sentenceOf = (restorableRevision: number | null, checkedAgoMs: number) => {
     const [report, health] = [shown(), { behindMs: 300, limitMs: 40_000 }];
-    return backupSentence({
+    return describeBackup({
       snapshots: report && { ...report, health: { ...health, restorableRevision, checkedAgoMs } },
     });
   };
@@ -94,7 +94,7 @@ test('R7: a hanging upload and its recovery appear in the status and the log', (
   expect(sentenceOf(null, 0)).toBe('waiting for the first snapshot');
   run.done('storeChanges', { snapshotId: 's1', revision: 905, atMs: 130_000 });
   expect(at(131, 905)).toBe(0);
-  expect(backupSentence({ snapshots: shown() })).toBe('up to date (revision 905)');
+  expect(describeBackup({ snapshots: shown() })).toBe('up to date (revision 905)');
   expect(log).toEqual(['backup.behind', 'backup.caughtUp']);
 });
 
@@ -134,9 +134,9 @@ test('S24: a follower does not call the backup up to date after writes that it h
   const { at, reads, shown } = node({ leaderId: 'mb' });
   reads(900);
   at(50, 900);
-  expect(backupSentence({ snapshots: shown() })).toBe('up to date (revision 900)');
+  expect(describeBackup({ snapshots: shown() })).toBe('up to date (revision 900)');
   at(50, 924);
-  expect(backupSentence({ snapshots: shown() })).toBe(
+  expect(describeBackup({ snapshots: shown() })).toBe(
     'was up to date 50s ago (revision 900); this node has not checked newer writes yet',
   );
 });
@@ -179,6 +179,6 @@ test('an outage of many hours keeps the time of its first write', () => {
 });
 
 test('a cluster without a backup store says so', () => {
-  expect(backupSentence({ snapshots: null })).toContain('No backup store is configured');
-  expect(backupSentence({ snapshots: {} as SnapshotReport }), 'an earlier version').toBeNull();
+  expect(describeBackup({ snapshots: null })).toContain('No backup store is configured');
+  expect(describeBackup({ snapshots: {} as SnapshotReport }), 'an earlier version').toBeNull();
 });

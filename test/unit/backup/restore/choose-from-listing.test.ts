@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { BrokenChain } from '../../../../src/backup/chain/broken-chain.ts';
+import { BrokenChangeLogError } from '../../../../src/backup/chain/broken-chain.ts';
 import {
   chooseFromListing,
   findUsableSnapshot,
@@ -78,7 +78,7 @@ test('R2: a restore that keeps failing says so, and names a point that it has tr
   const admit = async (plan) => {
     if (plan.revision <= 17) return sound.admit(plan);
     // The first guess at the last good revision is too high.
-    throw new BrokenChain('The replay failed.', {
+    throw new BrokenChangeLogError('The replay failed.', {
       lastGoodRevision: plan.revision === 30 ? 22 : 17,
       remedy: '',
     });

@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import {
-  membersOf,
   peersIfMember,
   peersLeftOut,
+  readMembersOrEmpty,
 } from '../../../../src/backup/restore/living-mates.ts';
 import { load } from '../../config/machine.ts';
 
@@ -39,7 +39,7 @@ test('a separate machine has no peers, so a restore drill can continue', async (
 
 test('reads the members from a database, and none from any other file', async () => {
   const fixture = new URL('../../../fixtures/e2d-go-snapshots/plain', import.meta.url);
-  expect(await membersOf(fileURLToPath(fixture))).toEqual([
+  expect(await readMembersOrEmpty(fileURLToPath(fixture))).toEqual([
     {
       id: '6d9b916f3baf8a3e',
       name: 'n-plain',
@@ -47,5 +47,5 @@ test('reads the members from a database, and none from any other file', async ()
       clientUrls: ['http://127.0.0.1:21001'],
     },
   ]);
-  expect(await membersOf(fileURLToPath(import.meta.url))).toEqual([]);
+  expect(await readMembersOrEmpty(fileURLToPath(import.meta.url))).toEqual([]);
 });

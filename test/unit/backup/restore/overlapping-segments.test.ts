@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import {
-  type ChoosingParts,
+  type ChooseDeps,
   chooseFromListing,
 } from '../../../../src/backup/restore/choose-from-listing.ts';
 import { RepeatedFailure } from '../../../../src/backup/restore/repeated-failure.ts';
 import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
-import { shownPlan } from '../../../../src/cli/restore/chosen-moment.ts';
+import { previewPlan } from '../../../../src/cli/restore/chosen-moment.ts';
 import { textWithRemedy } from '../../../../src/errors/e2d-error.ts';
-import { pointsIn } from '../../../../src/simulation/operator/choose-backup.ts';
+import { parseRestorePoints } from '../../../../src/simulation/operator/choose-backup.ts';
 import { BuiltBackup, second } from '../../../support/built-backup.ts';
 
 /** One node stored 16-20 in one segment, and another stored 16 to 19 one by one. */
@@ -24,7 +24,7 @@ async function storedTwice(damaged: readonly (readonly [number, number])[]) {
     for (const key of keys) built.objects.put(key, 'damaged');
   }
   const backup = await built.reader();
-  const parts: ChoosingParts = {
+  const parts: ChooseDeps = {
     backup,
     seeker: { lineages: ['oak'], etcdVersion: '3.6.14' },
     newestSeen: null,
@@ -46,7 +46,7 @@ test('S15: the suggested restore point includes what an intact second copy holds
   const { id, parts } = await storedTwice([[16, 20]]);
   const failure = () => chooseFromListing(null, parts).then(() => 'restored', textWithRemedy);
   expect(await failure()).toContain('revisions 20 to 25 cannot be restored');
-  expect(new Set(pointsIn(await failure()).flat())).toEqual(new Set([`${id}@19`]));
+  expect(new Set(parseRestorePoints(await failure()).flat())).toEqual(new Set([`${id}@19`]));
   const order = { kind: 'approve', snapshotId: `${id}@19`, lineage: 'oak' } as const;
   expect((await chooseFromListing(order, parts)).choice.revision).toBe(19);
 });
@@ -58,11 +58,11 @@ test('S15: the suggestion skips a second copy that is listed but turns out damag
   ]);
   const failure = () => chooseFromListing(null, parts).then(() => 'restored', textWithRemedy);
   await failure();
-  expect(new Set(pointsIn(await failure()).flat())).toEqual(new Set([`${id}@17`]));
+  expect(new Set(parseRestorePoints(await failure()).flat())).toEqual(new Set([`${id}@17`]));
 });
 
 test('S28: the preview of the suggested point does not read the damaged copy', async () => {
   const { backup, seeker } = (await storedTwice([[16, 20]])).parts;
   const plan = await requirePlan(backup, { request: { kind: 'revision', revision: 19 }, seeker });
-  expect((await shownPlan(plan, backup)).changedAtMs).toBe(second(19));
+  expect((await previewPlan(plan, backup)).changedAtMs).toBe(second(19));
 });

@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { handPlan, withManualRevisionBump } from '../../../../src/backup/restore/plan-by-hand.ts';
+import {
+  manualRestorePlanFor,
+  withManualRevisionBump,
+} from '../../../../src/backup/restore/plan-by-hand.ts';
 import { buildEntry } from '../catalogue/build-entries.ts';
 
 const members = [
@@ -7,10 +10,12 @@ const members = [
   { name: 'a', peerUrl: 'http://10.0.0.1:2380' },
 ];
 const snapshot = { id: 'one', sha256: 'a'.repeat(64), revision: 7 };
-const plan = handPlan({ token: 'token', members, snapshot });
+const plan = manualRestorePlanFor({ token: 'token', members, snapshot });
 
 test('the plan is the same on every node, regardless of member order', () => {
-  expect(handPlan({ token: 'token', members: [...members].reverse(), snapshot })).toEqual(plan);
+  expect(
+    manualRestorePlanFor({ token: 'token', members: [...members].reverse(), snapshot }),
+  ).toEqual(plan);
   expect(plan.members.map(({ name }) => name)).toEqual(['a', 'b']);
   expect(plan.coordinator).toBe(plan.members[0]?.nodeId);
   expect(plan.snapshot).toEqual(snapshot);
@@ -23,12 +28,12 @@ test.each([
   ['revision bump', { token: 'token', members, snapshot: { ...snapshot, jumps: 0 } }],
   ['members', { token: 'token', members: members.slice(1), snapshot }],
 ])('a different %s gives a different cluster', (_, request) => {
-  expect(handPlan(request).id).not.toBe(plan.id);
+  expect(manualRestorePlanFor(request).id).not.toBe(plan.id);
 });
 
 test('the replaced lineage does not affect the plan id, because other nodes may have none', () => {
   const replacing = { ...snapshot, replaces: 'oak' };
-  expect(handPlan({ token: 'token', members, snapshot: replacing }).id).toBe(plan.id);
+  expect(manualRestorePlanFor({ token: 'token', members, snapshot: replacing }).id).toBe(plan.id);
 });
 
 test('S5: revisions are raised above those of the store, and of a node restored alone', () => {

@@ -38,10 +38,10 @@ test('leftovers of cancelled plans are removed before the next plan', async () =
   await mkdir(join(staging.folder, 'p2', 'member'), { recursive: true });
   await writeFile(join(staging.folder, 'fetched'), 'a content');
   await staging.keep(join(staging.folder, 'fetched'), 'c1');
-  await staging.makeRoom([null, plan]);
+  await staging.removeAllExcept([null, plan]);
   expect((await readdir(staging.folder)).sort()).toEqual(['c1.snapshot', 'p1']);
   expect(await staging.hasContent('c1')).toBe(true);
-  await staging.makeRoom([plan], 'c2');
+  await staging.removeAllExcept([plan], 'c2');
   expect(await readdir(staging.folder)).toEqual(['p1']);
   expect(await staging.hasContent('c1')).toBe(false);
 });

@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { type Look, SnapshotArrivalWatch } from '../../../../src/backup/snapshots/arrivals.ts';
+import {
+  SnapshotArrivalWatch,
+  type StoreObservation,
+} from '../../../../src/backup/snapshots/arrivals.ts';
 
 const minute = 60_000;
 
@@ -7,12 +10,12 @@ const minute = 60_000;
 function told(looks: readonly (readonly [atMinute: number, revision: number, newest: number])[]) {
   const arrivals = new SnapshotArrivalWatch(minute);
   return looks.map(([atMinute, revision, newest]) => {
-    const look: Look = {
+    const look: StoreObservation = {
       newest: newest === 0 ? null : { id: `s${newest}`, revision: newest },
       revision,
       nowMs: atMinute * minute,
     };
-    return arrivals.missedFor(look);
+    return arrivals.overdueMs(look);
   });
 }
 

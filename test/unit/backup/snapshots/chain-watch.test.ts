@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { makeSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
 import { coverageRecordKey, segmentKey } from '../../../../src/backup/chain/stored-chain.ts';
-import { ChainWatch } from '../../../../src/backup/snapshots/chain-watch.ts';
+import { ChangeLogTracker } from '../../../../src/backup/snapshots/chain-watch.ts';
 import type { ObjectStore } from '../../../../src/backup/store/object-store.ts';
 import { buildEntry } from '../catalogue/build-entries.ts';
 
@@ -18,7 +18,7 @@ const idle = (revision: number, atMs: number) =>
   coverageRecordKey(start, { kind: 'idle', revision, mark, atMs });
 
 function watched() {
-  const watch = new ChainWatch();
+  const watch = new ChangeLogTracker();
   const keys: string[] = [];
   let listed = 0;
   const list: ObjectStore['list'] = async (_, { after = '' }) => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { corrupt, snapshotKeyError } from '../../../../src/backup/formats/format-errors.ts';
+import { corruptError, snapshotKeyError } from '../../../../src/backup/formats/format-errors.ts';
 import { retryOnCorruptDownload } from '../../../../src/backup/restore/steady-fault.ts';
 import { refuseUnconfirmed } from '../../../../src/backup/snapshots/read-store.ts';
 
@@ -51,16 +51,16 @@ describe('a snapshot that seems to be damaged', () => {
   }
 
   test('is fetched again, and may turn out to be intact', async () => {
-    expect(await answering(corrupt('a'), corrupt('b'), 'whole').result).toBe('whole');
+    expect(await answering(corruptError('a'), corruptError('b'), 'whole').result).toBe('whole');
   });
 
   test('is damaged when every attempt gives the same error', async () => {
-    const { result } = answering(corrupt('a'), corrupt('a'), corrupt('a'), 'whole');
+    const { result } = answering(corruptError('a'), corruptError('a'), corruptError('a'), 'whole');
     await expect(result).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
   });
 
   test('is unknown when each finds something else', async () => {
-    const { result } = answering(corrupt('a'), corrupt('b'), corrupt('a'), 'whole');
+    const { result } = answering(corruptError('a'), corruptError('b'), corruptError('a'), 'whole');
     await expect(result).rejects.toMatchObject({ code: 'E2D_STORE_FAILED' });
   });
 

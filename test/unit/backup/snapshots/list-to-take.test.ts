@@ -28,7 +28,7 @@ test('lists all snapshots again only if another node took the latest one', async
   put(1);
   expect(await looks()).toEqual([false]);
   expect(await looks()).toEqual([true]);
-  toTake.noteTaken(put(2));
+  toTake.recordTaken(put(2));
   expect(await looks()).toEqual([true]);
   put(3);
   expect(await looks()).toEqual([true, false]);

@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import { historiesOfLineage } from '../../../../machines/backup/lived.ts';
-import { leftAt, type Moment } from '../../../../machines/backup/moment.ts';
+import { branchRevision, type PointInTime } from '../../../../machines/backup/moment.ts';
 import { rangesOf } from '../../../../machines/backup/planner/ranges.ts';
 import type { RestoreRequest } from '../../../../machines/backup/planner/types.ts';
 import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
-import { planToTest } from '../../../../src/backup/restore/plan-to-test.ts';
-import type { Seeker } from '../../../../src/backup/snapshots/backup-reader.ts';
-import { ChainWatch } from '../../../../src/backup/snapshots/chain-watch.ts';
+import { planRestoreTest } from '../../../../src/backup/restore/plan-to-test.ts';
+import type { RestoreRequester } from '../../../../src/backup/snapshots/backup-reader.ts';
+import { ChangeLogTracker } from '../../../../src/backup/snapshots/chain-watch.ts';
 import { changesSince } from '../../../../src/backup/snapshots/changes-since.ts';
 import {
-  followPlan,
-  requestNamed,
+  parseRestoreRequest,
   requirePlan,
-  SnapshotTooNew,
+  runWithPlan,
+  SnapshotTooNewError,
 } from '../../../../src/backup/snapshots/follow-plan.ts';
 import { readBackupEnd } from '../../../../src/shutdown/shutdown-host.ts';
 import { BuiltBackup, second } from '../../../support/built-backup.ts';
@@ -23,7 +23,11 @@ const latest = { kind: 'latest' } as const;
 const revision = (revision: number) => ({ kind: 'revision', revision }) as const;
 const time = (count: number) => ({ kind: 'time', timeMs: second(count) }) as const;
 
-async function planOf(store: BuiltBackup, request: RestoreRequest, more: Partial<Seeker> = {}) {
+async function planOf(
+  store: BuiltBackup,
+  request: RestoreRequest,
+  more: Partial<RestoreRequester> = {},
+) {
   return requirePlan(await store.reader(), { request, seeker: { ...seeker, ...more } });
 }
 
@@ -100,14 +104,14 @@ describe('a plan', () => {
     const { store, newer } = await twoLogs();
     store.objects.put(store.segmentKey(newer, 21), 'damaged');
     const backup = await store.reader();
-    const read = await followPlan(backup, { request: revision(33), seeker }, async (plan) => {
+    const read = await runWithPlan(backup, { request: revision(33), seeker }, async (plan) => {
       const revisions: number[] = [];
       for await (const change of backup.changes(plan.legs)) revisions.push(change.revision);
       return revisions;
     });
     expect(read).toEqual(Array.from({ length: 13 }, (_, index) => 21 + index));
-    const base = await followPlan(backup, { request: revision(20), seeker }, async ({ entry }) => {
-      if (entry.id === newer.id) throw new SnapshotTooNew(22);
+    const base = await runWithPlan(backup, { request: revision(20), seeker }, async ({ entry }) => {
+      if (entry.id === newer.id) throw new SnapshotTooNewError(22);
       return entry;
     });
     expect(base).toMatchObject({ record: { revision: 10 } });
@@ -137,9 +141,9 @@ describe('a plan', () => {
   test('reads "latest" in a request of the control store as the newest revision', async () => {
     const { store, older } = await twoLogs();
     const { entries } = (await store.reader()).listing;
-    expect(await ends(store, requestNamed('latest', entries))).toEqual([20, 40]);
-    expect(await ends(store, requestNamed(`${older.id}@latest`, entries))).toEqual([20, 40]);
-    expect(await ends(store, requestNamed(`${older.id}@12`, entries))).toEqual([10, 12]);
+    expect(await ends(store, parseRestoreRequest('latest', entries))).toEqual([20, 40]);
+    expect(await ends(store, parseRestoreRequest(`${older.id}@latest`, entries))).toEqual([20, 40]);
+    expect(await ends(store, parseRestoreRequest(`${older.id}@12`, entries))).toEqual([10, 12]);
   });
 });
 
@@ -154,7 +158,7 @@ describe('S26: latest is refused', () => {
     );
     const backup = await store.reader();
     const [entry] = backup.listing.entries.filter(isE2dEntry);
-    expect((await planToTest(entry, backup)).problem).toContain('missing revisions 21 to 25');
+    expect((await planRestoreTest(entry, backup)).problem).toContain('missing revisions 21 to 25');
     store.snapshot(32);
     expect(await ends(store, latest)).toEqual([32, 40]);
   });
@@ -281,7 +285,7 @@ test('the log and the ranges show what is stored and what is missing', async () 
   await store.log(store.snapshot(30), 35);
   const backup = await store.reader();
   const [history] = historiesOfLineage(backup.listing.entries, 'oak');
-  const since = async (moment: Moment) => {
+  const since = async (moment: PointInTime) => {
     const steps: (number | string)[] = [];
     for await (const step of changesSince(moment, history, { backup, seeker })) {
       steps.push(step.kind === 'gap' ? `${step.from}-${step.to}` : step.change.revision);
@@ -324,7 +328,7 @@ test('S29: a backup with a gap does not count as complete at a shutdown', async 
 
 test('a node sees the end of a log that continued, and forgets it after a rollback', async () => {
   const store = new BuiltBackup();
-  const watch = new ChainWatch();
+  const watch = new ChangeLogTracker();
   const look = async (lineage: string) => {
     const { entries } = (await store.reader()).listing;
     const own = entries.filter(isE2dEntry).filter(({ record }) => record.lineage === lineage);
@@ -349,11 +353,15 @@ test('changes that a restore discarded stay in the former lineage', () => {
       revision: 1_000_000_200,
       parent: { lineage: 'oak', snapshotId: entry.id, revision, ...more },
     });
-  expect(leftAt(entry, { entries: [entry], restored: null })).toBe(null);
-  expect(leftAt(entry, { entries: [heir(140), entry], restored: null })).toBe(140);
-  expect(leftAt(entry, { entries: [heir(90), entry], restored: null })).toBe(null);
-  expect(leftAt(entry, { entries: [heir(140, { isByHand: true })], restored: null })).toBe(null);
+  expect(branchRevision(entry, { entries: [entry], restored: null })).toBe(null);
+  expect(branchRevision(entry, { entries: [heir(140), entry], restored: null })).toBe(140);
+  expect(branchRevision(entry, { entries: [heir(90), entry], restored: null })).toBe(null);
+  expect(branchRevision(entry, { entries: [heir(140, { isByHand: true })], restored: null })).toBe(
+    null,
+  );
   const restored = { id: entry.id, lineage: 'elm', revision: 1_000_000_120 };
-  expect(leftAt(entry, { entries: [entry], restored })).toBe(120);
-  expect(leftAt(entry, { entries: [entry], restored: { ...restored, lineage: 'oak' } })).toBe(null);
+  expect(branchRevision(entry, { entries: [entry], restored })).toBe(120);
+  expect(
+    branchRevision(entry, { entries: [entry], restored: { ...restored, lineage: 'oak' } }),
+  ).toBe(null);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { proofStatus } from '../../../../src/backup/snapshots/proof-status.ts';
+import { restoreTestStatus } from '../../../../src/backup/snapshots/proof-status.ts';
 import { buildEntry, buildProof, DAY_MS, HOUR_MS, NOW_MS } from '../catalogue/build-entries.ts';
 
 const now = new Date(NOW_MS);
@@ -11,7 +11,7 @@ function provenAt(atMs: number) {
 describe('the restore test status of a lineage', () => {
   test('is empty before the first test', () => {
     const newest = buildEntry();
-    expect(proofStatus([newest], now)).toEqual({
+    expect(restoreTestStatus([newest], now)).toEqual({
       latest: null,
       ageMs: null,
       newestId: newest.id,
@@ -24,7 +24,7 @@ describe('the restore test status of a lineage', () => {
       buildEntry({ revision: 200, proof: provenAt(NOW_MS - HOUR_MS) }),
       buildEntry({ revision: 100, proof: provenAt(NOW_MS + 300 * DAY_MS) }),
     ];
-    expect(proofStatus([newest, proven, older], now)).toMatchObject({
+    expect(restoreTestStatus([newest, proven, older], now)).toMatchObject({
       latest: { snapshotId: proven.id },
       ageMs: HOUR_MS,
       newestId: newest.id,
@@ -33,6 +33,6 @@ describe('the restore test status of a lineage', () => {
 
   test('S21: a test that is dated in the future does not delay the next one', () => {
     const dated = buildEntry({ proof: provenAt(NOW_MS + 300 * DAY_MS) });
-    expect(proofStatus([dated], now).ageMs).toBe(300 * DAY_MS);
+    expect(restoreTestStatus([dated], now).ageMs).toBe(300 * DAY_MS);
   });
 });

@@ -44,7 +44,7 @@ test('S1: a read that began before a new snapshot does not record the older one'
   const takeSnapshotOnce = async () => {
     if (entries.includes(newer)) return 300;
     entries.unshift(newer);
-    watch.noteNewer();
+    watch.markListingStale();
     return 300;
   };
   const watch = new StoreWatch(

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import {
-  answerWithinMs,
   FileCallLimiter,
+  fileCallTimeoutMs,
   NoAnswer,
 } from '../../../../src/backup/store/call-limits.ts';
 
@@ -37,7 +37,7 @@ test('refuses new calls while one is overdue, and accepts them after it returns'
   const late = vi.fn();
   const made = [limits.make(stuck.call, late), limits.make(stuck.call), limits.make(behind.call)];
   const refused = Promise.all(made.map((one) => expect(one).rejects.toThrow(NoAnswer)));
-  vi.advanceTimersByTime(answerWithinMs);
+  vi.advanceTimersByTime(fileCallTimeoutMs);
   await refused;
   await expect(limits.make(later.call)).rejects.toThrow(NoAnswer);
   stuck.answer();
@@ -51,9 +51,9 @@ test('runs deferred cleanup calls once the store responds again', async () => {
   const limits = new FileCallLimiter();
   const [stuck, close] = [hanging(), hanging()];
   const refused = expect(limits.make(stuck.call)).rejects.toThrow(NoAnswer);
-  vi.advanceTimersByTime(answerWithinMs);
+  vi.advanceTimersByTime(fileCallTimeoutMs);
   await refused;
-  await expect(limits.owe(close.call)).rejects.toThrow(NoAnswer);
+  await expect(limits.runEventually(close.call)).rejects.toThrow(NoAnswer);
   expect(close.call).not.toHaveBeenCalled();
   stuck.answer();
   await vi.waitFor(() => expect(close.call).toHaveBeenCalledOnce());

@@ -4,7 +4,7 @@ import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { answerWithinMs } from '../../../../src/backup/store/call-limits.ts';
+import { fileCallTimeoutMs } from '../../../../src/backup/store/call-limits.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { anyTime, textOf } from '../../../support/store-contract.ts';
 
@@ -40,7 +40,7 @@ test('a hung share does not block local disk access, and is used again after it 
   const refused = Promise.all(written.map((one) => expect(one).rejects.toMatchObject(silent)));
   await expect.poll(() => link.mock.calls.length).toBe(2);
   expect(await readFile('/proc/self/stat', 'utf8')).not.toBe('');
-  vi.advanceTimersByTime(answerWithinMs);
+  vi.advanceTimersByTime(fileCallTimeoutMs);
   await refused;
   expect(link).toHaveBeenCalledTimes(2);
   await expect(objects.list('', anyTime())).rejects.toMatchObject(silent);

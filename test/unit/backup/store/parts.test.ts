@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { cutIntoParts, partBytesFor } from '../../../../src/backup/store/parts.ts';
+import { partBytesFor, splitIntoParts } from '../../../../src/backup/store/parts.ts';
 
 const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
@@ -11,7 +11,7 @@ async function* zeros(mebibytes: number): AsyncGenerator<Uint8Array> {
 
 test('all parts but the last are equal, also after the first 2,000', async () => {
   const sizes: number[] = [];
-  for await (const { bytes } of cutIntoParts(zeros(2_002 * 5 + 1))) sizes.push(bytes.length);
+  for await (const { bytes } of splitIntoParts(zeros(2_002 * 5 + 1))) sizes.push(bytes.length);
   expect(sizes.pop()).toBe(MIB);
   expect(new Set(sizes)).toEqual(new Set([5 * MIB]));
 });
@@ -21,6 +21,6 @@ test.each([0, 46, 49, 100, 300])('a body of %i GiB and 4% more fits into 10,000 
 });
 
 test('a large body gets larger parts from the start', async () => {
-  const { value } = await cutIntoParts(zeros(12), 100 * GIB).next();
+  const { value } = await splitIntoParts(zeros(12), 100 * GIB).next();
   expect(value.bytes).toHaveLength(11 * MIB);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RenewedCredentials } from '../../../../src/backup/store/renewed-credentials.ts';
+import { RenewingCredentials } from '../../../../src/backup/store/renewed-credentials.ts';
 
 const minuteMs = 60_000;
 
@@ -11,7 +11,7 @@ function given(expiresInMs: number | null) {
   const state = { nowMs: 0, opened: 0, isAway: false, hangs: false, only: '' };
   const late = new Set<() => void>();
   const timers = new Set<() => void>();
-  const credentials = new RenewedCredentials(
+  const credentials = new RenewingCredentials(
     async () => {
       if (state.isAway) throw new Error('away');
       state.opened += 1;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { retrying, untilAborted } from '../../../../src/backup/store/retry.ts';
+import { untilAborted, withRetries } from '../../../../src/backup/store/retry.ts';
 
 const never = new AbortController().signal;
 const quick = { signal: never, mayPass: () => true, minMs: 1, maxMs: 3 };
@@ -16,18 +16,18 @@ function failing(times: number) {
 
 describe('retrying', () => {
   test('repeats the work until it succeeds', async () => {
-    expect(await retrying(failing(0), quick)).toBe(1);
-    expect(await retrying(failing(3), quick)).toBe(4);
+    expect(await withRetries(failing(0), quick)).toBe(1);
+    expect(await withRetries(failing(3), quick)).toBe(4);
   });
 
   test('throws the last error after the maximum number of attempts', async () => {
-    expect(await retrying(failing(4), { ...quick, attempts: 5 })).toBe(5);
-    await expect(retrying(failing(5), { ...quick, attempts: 5 })).rejects.toThrow('failure 5');
+    expect(await withRetries(failing(4), { ...quick, attempts: 5 })).toBe(5);
+    await expect(withRetries(failing(5), { ...quick, attempts: 5 })).rejects.toThrow('failure 5');
   });
 
   test('does not retry after a permanent error', async () => {
     const mayPass = (error: unknown) => error instanceof Error && error.message !== 'failure 2';
-    await expect(retrying(failing(9), { ...quick, mayPass })).rejects.toThrow('failure 2');
+    await expect(withRetries(failing(9), { ...quick, mayPass })).rejects.toThrow('failure 2');
   });
 
   test('rejects with the abort reason in the middle of a long delay', async () => {
@@ -39,8 +39,8 @@ describe('retrying', () => {
       return true;
     };
     const bounds = { signal: control.signal, mayPass, minMs: hour, maxMs: hour };
-    await expect(retrying(failing(9), bounds)).rejects.toBe(reason);
-    await expect(retrying(failing(0), bounds)).rejects.toBe(reason);
+    await expect(withRetries(failing(9), bounds)).rejects.toBe(reason);
+    await expect(withRetries(failing(0), bounds)).rejects.toBe(reason);
   });
 
   test('reports the abort rather than the failure that it caused', async () => {
@@ -50,7 +50,7 @@ describe('retrying', () => {
       control.abort(reason);
       throw new Error('socket closed');
     };
-    await expect(retrying(work, { ...quick, signal: control.signal })).rejects.toBe(reason);
+    await expect(withRetries(work, { ...quick, signal: control.signal })).rejects.toBe(reason);
   });
 });
 

@@ -78,7 +78,7 @@ function optionsFor(objects: ObjectStore, more: Partial<SaveSnapshotOptions> = {
     past: { newest: null, isInDoubt: false },
     signal: new AbortController().signal,
     wallTime: () => new Date('2026-11-21T10:00:00.900Z'),
-    drawSuffix: () => 'a1b2c3',
+    randomSuffix: () => 'a1b2c3',
     ...more,
   } satisfies SaveSnapshotOptions;
 }
@@ -133,11 +133,11 @@ describe('saving a snapshot', () => {
   test('continues without the hash if etcd times out, and reports that (S19)', async () => {
     const late = new Error('etcd did not answer within 300 s');
     const source = { ...scriptedSource().source, hashKv: () => Promise.reject(late) };
-    const onHashMissed = vi.fn();
+    const onHashFailed = vi.fn();
     const memory = new MemoryStore();
-    const options = optionsFor(memory, { source, withHashKv: true, onHashMissed });
+    const options = optionsFor(memory, { source, withHashKv: true, onHashFailed });
     expect((await saveSnapshot(options)).hashKv).toBeNull();
-    expect(onHashMissed).toHaveBeenCalledExactlyOnceWith(late);
+    expect(onHashFailed).toHaveBeenCalledExactlyOnceWith(late);
     expect(memory.keys).toHaveLength(files.length);
   });
 

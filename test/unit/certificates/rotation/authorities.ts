@@ -4,7 +4,7 @@ import type { Rotation, RotationReport } from '../../../../src/etcd/pki/rotation
 import { signRotation } from '../../../../src/etcd/pki/warrant.ts';
 import {
   type Authority,
-  createAuthority,
+  createCa,
   type KeyPair,
   openAuthority,
 } from '../../../../src/pki/authority.ts';
@@ -21,7 +21,7 @@ export interface TestAuthority extends KeyPair {
 
 export async function testAuthority(commonName: string): Promise<TestAuthority> {
   const lifetimeMs = 400 * dayMs;
-  const pair = await createAuthority({ algorithm: 'ecdsa-p256', commonName, lifetimeMs, now });
+  const pair = await createCa({ algorithm: 'ecdsa-p256', commonName, lifetimeMs, now });
   return { ...pair, authority: openAuthority(pair), fingerprint: fingerprintOf(pair.certificate) };
 }
 

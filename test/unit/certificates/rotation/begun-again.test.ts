@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import type { Member } from '../../../../machines/facts.ts';
 import {
   abortRotation,
+  advanceRotation,
   beginRotation,
-  moveOn,
   readRotationState,
 } from '../../../../src/certificates/rotation/carry-out-rotation.ts';
 import { writeRotationReport } from '../../../../src/etcd/pki/rotation-register.ts';
@@ -46,9 +46,9 @@ test('a rotation restarted during drop-old advances to drop-old and cannot be ab
   await expect(abortRotation(await told(), parts)).rejects.toThrow(
     /Cannot abort the CA rotation, .* already have certificates from the new CA .* \(a, c\)/,
   );
-  expect(await moveOn(await told(), parts)).toEqual({ kind: 'advance', to: 'reissue' });
-  expect(await moveOn(await told(), parts)).toEqual({ kind: 'advance', to: 'drop-old' });
-  expect(await moveOn(await told(), parts), 'until c trusts the new one alone').toEqual({
+  expect(await advanceRotation(await told(), parts)).toEqual({ kind: 'advance', to: 'reissue' });
+  expect(await advanceRotation(await told(), parts)).toEqual({ kind: 'advance', to: 'drop-old' });
+  expect(await advanceRotation(await told(), parts), 'until c trusts the new one alone').toEqual({
     kind: 'wait',
   });
 });
@@ -70,8 +70,11 @@ test('of two operators who read the same state, only one reissues the certificat
 
   await reported();
   await beginRotation(await readRotationState(endpoint, bounds), old, parts);
-  expect(await moveOn(await reported(), parts)).toEqual({ kind: 'advance', to: 'reissue' });
+  expect(await advanceRotation(await reported(), parts)).toEqual({
+    kind: 'advance',
+    to: 'reissue',
+  });
   const state = await reported();
-  expect(await moveOn(state, parts)).toMatchObject({ kind: 'reissue' });
-  expect(await moveOn(state, parts)).toEqual({ kind: 'overtaken' });
+  expect(await advanceRotation(state, parts)).toMatchObject({ kind: 'reissue' });
+  expect(await advanceRotation(state, parts)).toEqual({ kind: 'overtaken' });
 });

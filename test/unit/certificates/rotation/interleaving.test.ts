@@ -3,15 +3,15 @@ import { describe, expect, test } from 'vitest';
 import type { Member } from '../../../../machines/facts.ts';
 import {
   abortRotation,
+  advanceRotation,
   beginRotation,
-  moveOn,
   readRotationState,
 } from '../../../../src/certificates/rotation/carry-out-rotation.ts';
 import { RotationFollower } from '../../../../src/certificates/rotation/follow-rotation.ts';
 import type { FileAccess, NodeFiles } from '../../../../src/certificates/rotation/node-files.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import type { NewFile } from '../../../../src/pki/certificate-files.ts';
-import { leadsTo } from '../../../../src/pki/examine.ts';
+import { chainsTo } from '../../../../src/pki/examine.ts';
 import { readCertificates } from '../../../../src/pki/read-certificates.ts';
 import { SeededRandom } from '../../../../src/simulation/seeded-random.ts';
 import { randomRuns } from '../../../support/samples.ts';
@@ -91,7 +91,7 @@ class TestMachine {
 const judged = new Map<string, boolean>();
 function trusts(trusted: string, certificate: string): boolean {
   const key = `${certificate}${trusted}`;
-  const known = judged.get(key) ?? leadsTo(certificate, trusted);
+  const known = judged.get(key) ?? chainsTo(certificate, trusted);
   judged.set(key, known);
   return known;
 }
@@ -152,7 +152,7 @@ async function operate(endpoint: EtcdEndpoint, mayAbort: () => boolean): Promise
   const parts = { endpoint, now: () => now, bounds, authority: fresh.authority, mayDropOld: true };
   if (rotation === null) await beginRotation(state, old, parts);
   else if (rotation.phase === 'trust-both' && mayAbort()) await abortRotation(state, parts);
-  else await moveOn({ ...state, rotation }, parts);
+  else await advanceRotation({ ...state, rotation }, parts);
 }
 
 async function world(seed: number, { separatePeers = false, aborts = false } = {}) {

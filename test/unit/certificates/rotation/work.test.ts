@@ -1,8 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { mayDropOldCa, nextMove } from '../../../../machines/certificates/next-move.ts';
+import { mayDropOldCa, nextRotationAction } from '../../../../machines/certificates/next-move.ts';
 import { bundleAfter } from '../../../../src/certificates/rotation/bundle.ts';
 import { readProgress } from '../../../../src/certificates/rotation/read-progress.ts';
-import { progressOf, reportedParts } from '../../../../src/certificates/rotation/reported-parts.ts';
+import {
+  progressOf,
+  readMemberReports,
+} from '../../../../src/certificates/rotation/reported-parts.ts';
 import { fingerprintOf, issue, now, reportOf, rotationOf, testAuthority } from './authorities.ts';
 
 const old = await testAuthority('old');
@@ -56,7 +59,7 @@ describe('the next rotation step', () => {
     const reports = new Map(facts === null ? [] : [['a1', reportOf(told, facts)]]);
     const view = { rotation, reports, reissued: new Map(), members: [member] };
     return {
-      move: nextMove(rotation, reportedParts(view, now)),
+      move: nextRotationAction(rotation, readMemberReports(view, now)),
       steps: progressOf(view, now).map(({ step }) => step),
     };
   };
@@ -118,7 +121,7 @@ describe('the next rotation step', () => {
       const report = reportOf(rotation, { trusted: [o, n], certificate: shown });
       const reports = new Map([['a1', report]]);
       const view = { rotation, reports, reissued: new Map(), members: [member] };
-      return mayDropOldCa(rotation, reportedParts(view, now));
+      return mayDropOldCa(rotation, readMemberReports(view, now));
     };
     expect(mayGo('trust-both', certificate)).toBe(false);
     expect(mayGo('reissue', certificate)).toBe(false);
@@ -153,7 +156,7 @@ describe('the next rotation step', () => {
     const reports = new Map([['a1', reportOf(rotation, { trusted: [o, n], certificate })]]);
     const late = new Date(now.getTime() + 40 * 86_400_000);
     const view = { rotation, reports, reissued: new Map(), members: [member] };
-    expect(nextMove(rotation, reportedParts(view, late))).toEqual({ kind: 'wait' });
+    expect(nextRotationAction(rotation, readMemberReports(view, late))).toEqual({ kind: 'wait' });
     expect(progressOf(view, late)[0]?.problems).toEqual([expect.stringContaining('expired')]);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nodeOptions, refuseSecured } from '../../../../src/cli/adopt/node-options.ts';
+import { nodeOptions, refuseUnknownTls } from '../../../../src/cli/adopt/node-options.ts';
 import { member } from '../../../support/builders.ts';
 
 const ownFlags = { name: 'a', 'data-dir': '/var/lib/etcd' };
@@ -36,8 +36,8 @@ const ofKubeadm = {
 
 test('refuses to adopt a TLS member with plain HTTP', () => {
   const plain = { peerUrls: ['http://10.0.0.4:2380'], clientUrls: ['http://10.0.0.4:2379'] };
-  expect(refuseSecured({ own: member('a', plain) })).toBeUndefined();
-  expect(() => refuseSecured({ own: listed('a', '10.0.0.4') })).toThrow(
+  expect(refuseUnknownTls({ own: member('a', plain) })).toBeUndefined();
+  expect(() => refuseUnknownTls({ own: listed('a', '10.0.0.4') })).toThrow(
     /uses TLS, and its certificate files cannot be determined/,
   );
 });

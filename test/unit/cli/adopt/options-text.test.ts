@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { withOptions } from '../../../../src/cli/adopt/options-text.ts';
 import { fromFile } from '../../../../src/config/config-file.ts';
-import { openFindings } from '../../../../src/config/given.ts';
+import { createFindings } from '../../../../src/config/given.ts';
 
 const restart = 'systemctl restart e2d';
 
 describe('the options of an adopted node', () => {
   test('are written so that e2d reads the same values back', () => {
     const options = { name: 'true', 'bootstrap-addrs': ['a', 'b'], 'client-addr': ':2379' };
-    const read = fromFile('e2d.yaml', withOptions(null, options, restart), openFindings());
+    const read = fromFile('e2d.yaml', withOptions(null, options, restart), createFindings());
     expect(read.map(({ option, text }) => [option, text])).toEqual([
       ['name', 'true'],
       ['bootstrap-addrs', 'a,b'],

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { inWords } from '../../../../src/cli/cluster/show.ts';
+import { describeSize } from '../../../../src/cli/cluster/show.ts';
 import { readProjectFile } from '../../../architecture/project-files.ts';
 import { member } from '../../../support/builders.ts';
 
@@ -16,7 +16,7 @@ test.each([
   [['e2d-0', 'e2d-1', 'e2d-2'], 'node leave e2d-0 --yes --wait\n'],
 ])('deleting a machine of %j removes its member, unless it is the last', (names, left) => {
   const requiredSize = names.length;
-  const [shown = ''] = inWords(
+  const [shown = ''] = describeSize(
     { record: { lineage: 'oak', requiredSize }, orders: [] },
     names.map((name) => member(name)),
   );

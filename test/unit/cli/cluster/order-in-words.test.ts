@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { orderInWords } from '../../../../src/cli/cluster/order-in-words.ts';
+import { describeRequest } from '../../../../src/cli/cluster/order-in-words.ts';
 
 test('a request whose settings failed is not listed as in progress', () => {
   const resize = {
@@ -9,8 +9,8 @@ test('a request whose settings failed is not listed as in progress', () => {
     outcome: 'under way',
   } as const;
   const settings = { ...resize, about: 'settings' } as const;
-  expect(orderInWords(settings, ['n1'])).toMatch(/x; failed on n1, and is still requested$/);
-  expect(orderInWords(settings, [])).toMatch(/x; in progress$/);
-  expect(orderInWords(resize, ['n1'])).toMatch(/x; in progress$/);
-  expect(orderInWords({ ...settings, outcome: 'reached' }, ['n1'])).toContain('x; completed');
+  expect(describeRequest(settings, ['n1'])).toMatch(/x; failed on n1, and is still requested$/);
+  expect(describeRequest(settings, [])).toMatch(/x; in progress$/);
+  expect(describeRequest(resize, ['n1'])).toMatch(/x; in progress$/);
+  expect(describeRequest({ ...settings, outcome: 'reached' }, ['n1'])).toContain('x; completed');
 });

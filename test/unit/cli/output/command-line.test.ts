@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { commandLineWith } from '../../../../src/cli/output/command-line.ts';
-import { findCommand, readCall } from '../../../../src/cli/run-cli.ts';
+import { findCommand, parseInvocation } from '../../../../src/cli/run-cli.ts';
 
 test.each([
   [
@@ -15,6 +15,6 @@ test.each([
   const words = line.split(/(?<!\\) /).map((word) => word.replace('\\ ', ' '));
   const command = findCommand(words);
   if (command === undefined) throw new Error('there is no such command');
-  const call = readCall(command, words.slice(command.words.length));
+  const call = parseInvocation(command, words.slice(command.words.length));
   expect(commandLineWith('--yes --lineage new', { command, ...call })).toBe(expected);
 });

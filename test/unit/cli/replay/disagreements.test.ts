@@ -4,7 +4,7 @@ import type { Decision } from '../../../../machines/lifecycle/decision.ts';
 import { disagreementLines, disagreementRecord } from '../../../../src/cli/replay/disagreements.ts';
 import type { Entry } from '../../../../src/journal/entry.ts';
 import { Disagreements } from '../../../../src/journal/replay/disagreements.ts';
-import type { Instant } from '../../../../src/journal/replay/timeline.ts';
+import type { TimelineEntry } from '../../../../src/journal/replay/timeline.ts';
 import { member, statuses } from '../../../support/builders.ts';
 import { removalRun } from '../../journal/replay/recorded-run.ts';
 
@@ -42,7 +42,7 @@ function foundIn(entries: readonly Told[]) {
     const { state = up, event = { type: 'loop.delayed' }, effects = [], decision = null } = one;
     const entry = { seq: 1, atMs: 0, actor: 'node', state, event, effects };
     const wallMs = firstMs + at * 1_000;
-    const instant = { run: { label: run, node }, header, entry, wallMs } as Instant;
+    const instant = { run: { label: run, node }, header, entry, wallMs } as TimelineEntry;
     disagreements.take(instant, decision);
   }
   return { found: disagreements.end(), alike: disagreements.alike };

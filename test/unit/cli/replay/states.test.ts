@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { moment, placeOf } from '../../../../src/cli/replay/moment.ts';
+import { moment, resolvePosition } from '../../../../src/cli/replay/moment.ts';
 import { isTransition, stateLines } from '../../../../src/cli/replay/states.ts';
-import type { Instant, Timeline } from '../../../../src/journal/replay/timeline.ts';
+import type { Timeline, TimelineEntry } from '../../../../src/journal/replay/timeline.ts';
 import { removalRun } from '../../journal/replay/recorded-run.ts';
 
 const { header, entries } = removalRun();
 const nodes = ['a', 'a-node-with-a-long-name'].map((label) => ({ label, node: label }));
 const beginsAtMs = Date.parse(header.begunAt);
 
-function instants(label: string): Instant[] {
+function instants(label: string): TimelineEntry[] {
   const run = { label, node: label };
   return entries.map((entry) => {
     return { run, header, entry, wallMs: beginsAtMs + entry.atMs - header.begunAtMs };
@@ -71,7 +71,7 @@ describe('positions in a log', () => {
   ])('%s', (text, expected) => {
     const wanted = moment.parse(text);
     if (wanted === undefined) throw new Error('not understood');
-    const place = placeOf(wanted, timeline);
+    const place = resolvePosition(wanted, timeline);
     expect('seq' in place ? place : new Date(place.wallMs).toISOString()).toEqual(expected);
   });
 

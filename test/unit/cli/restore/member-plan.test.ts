@@ -8,7 +8,7 @@ const three = `a=${own},b=http://10.0.0.2:2380,c=http://10.0.0.3:2380`;
 function memberPlan(given: Partial<MembersGiven>, name: string | null = null, requiredSize = 3) {
   const config = { name, requiredSize, urls: { peerAdvertise: own } } as NodeConfig;
   const nothing = { initialCluster: undefined, token: undefined, isLatest: false };
-  return memberPlanOf({ ...nothing, drawToken: () => 'drawn', ...given }, config, null);
+  return memberPlanOf({ ...nothing, generateToken: () => 'drawn', ...given }, config, null);
 }
 
 describe('the member plan of a manual restore', () => {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import type { InspectedStep } from '../../../../machines/inspect-report.ts';
 import { withdrawalRequest } from '../../../../machines/paths/restore-from-snapshot/effect-inputs.ts';
-import { DamagedSegment } from '../../../../src/backup/chain/broken-chain.ts';
+import { DamagedSegmentError } from '../../../../src/backup/chain/broken-chain.ts';
 import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
 import { InspectedRun } from '../../../support/inspect-example.ts';
 
 test('keeps the whole cause of a withdrawn proposal, including the lost revisions', () => {
-  const error = new DamagedSegment({ safe: 33, last: 38, what: 'a segment cannot be used' });
+  const error = new DamagedSegmentError({ safe: 33, last: 38, what: 'a segment cannot be used' });
   const { reason } = withdrawalRequest({ error } as never);
   const report = new InspectedRun().report();
   const step = {

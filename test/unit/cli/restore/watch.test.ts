@@ -3,7 +3,7 @@ import type { NodeEffects } from '../../../../machines/effects.ts';
 import type { OperatorRestoreRequest, Peer } from '../../../../machines/facts.ts';
 import type { InspectReport } from '../../../../machines/inspect-report.ts';
 import { publicNameOf } from '../../../../machines/state-names.ts';
-import { steps } from '../../../../src/backup/reports/restore-steps.ts';
+import { restoreStepDescriptions } from '../../../../src/backup/reports/restore-steps.ts';
 import { followRestore } from '../../../../src/cli/restore/follow.ts';
 import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
@@ -253,7 +253,7 @@ describe('a rollback', () => {
 test('every state that is reported as a step exists in the chart', () => {
   const paths = stateNames().flatMap((id) => publicNameOf(id) ?? []);
   const named = (state: string) => paths.some((path) => `.${path}`.endsWith(`.${state}`));
-  expect(Object.keys(steps).filter((state) => !named(state))).toEqual([]);
+  expect(Object.keys(restoreStepDescriptions).filter((state) => !named(state))).toEqual([]);
 });
 
 describe('other restore requests', () => {

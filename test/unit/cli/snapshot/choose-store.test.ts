@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { StatusReport } from '../../../../machines/status-report.ts';
-import { findCommand, readCall } from '../../../../src/cli/run-cli.ts';
+import { findCommand, parseInvocation } from '../../../../src/cli/run-cli.ts';
 import { chooseStore } from '../../../../src/cli/snapshot/choose-store.ts';
 import { loadValues } from '../../../../src/config/load-config.ts';
 import { controlSocketOf } from '../../../../src/config/paths.ts';
@@ -63,7 +63,7 @@ async function choose(line: string, env: Strings = {}, status?: StatusReport) {
   const words = ['snapshot', ...line.split(' '), '--state-dir', stateDir];
   const command = findCommand(words);
   if (command === undefined) throw new Error(`no command in "${line}"`);
-  const call = readCall(command, words.slice(2));
+  const call = parseInvocation(command, words.slice(2));
   const machine = environment({ env });
   const values = await loadValues({ help: '', flags: call.flags }, machine);
   const session = { values, environment: machine, signal: new AbortController().signal };

@@ -8,7 +8,7 @@ import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { BackupReader } from '../../../../src/backup/snapshots/backup-reader.ts';
 import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
-import { shownPlan } from '../../../../src/cli/restore/chosen-moment.ts';
+import { previewPlan } from '../../../../src/cli/restore/chosen-moment.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { buildRecord, NOW_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
 import { putOf, stored } from '../../backup/chain/samples.ts';
@@ -153,7 +153,7 @@ test('a restore point shows when its last change was seen', async () => {
   const backup = await BackupReader.open({ catalogue, keys: [] }, { signal });
   const seeker = { lineages: ['fir'], etcdVersion: '3.6.14' };
   const plan = await requirePlan(backup, { request: { kind: 'revision', revision: 11 }, seeker });
-  expect(await shownPlan(plan, backup)).toMatchObject({
+  expect(await previewPlan(plan, backup)).toMatchObject({
     shown: { id: `${first.id}@11` },
     changedAtMs: second(11),
   });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { chancesOf } from '../../../../src/cli/snapshot/show.ts';
+import { restoreEligibility } from '../../../../src/cli/snapshot/show.ts';
 
 test.each([
   ['s1', 'Yes, this is the first choice. It is sound.'],
@@ -9,5 +9,5 @@ test.each([
   const candidates = ['s1', 's2', 's3'].map((one) => ({ id: one }));
   const reasons = new Map([[id, 'It is sound.']]);
   const ranked = { candidates, reasons, ambiguous: null, passedOver: [] };
-  expect(chancesOf(id, ranked).sentence).toBe(sentence);
+  expect(restoreEligibility(id, ranked).sentence).toBe(sentence);
 });

@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
 import { renderHealth } from '../../../../src/cli/status/render.ts';
 import {
-  nextNotice,
-  type Standing,
-  standingOf,
-  type Told,
+  type LastNotification,
+  nextNotification,
+  type ServiceStatus,
+  serviceStatusOf,
 } from '../../../../src/cli/systemd/next-notice.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { degraded } from '../status-example.ts';
 
 describe('the status for systemd', () => {
   test('is the start of "e2d status" on one line', () => {
-    const { words, serves } = standingOf(degraded, 0);
+    const { words, serves } = serviceStatusOf(degraded, 0);
     const [headline, outlook] = renderHealth(degraded, { colour: false }).split('\n');
     expect(words).toBe(`${headline}. ${outlook}`);
     expect(serves).toBe(true);
@@ -19,7 +19,7 @@ describe('the status for systemd', () => {
 
   test('is the wait reason of a node that cannot run yet', () => {
     const wait = new E2dError('It waits for\na disk.', { code: 'E2D_NOT_READY' });
-    expect(standingOf(wait, 60_000)).toEqual({
+    expect(serviceStatusOf(wait, 60_000)).toEqual({
       serves: false,
       words: 'It waits for?a disk.',
       isDeaf: false,
@@ -37,17 +37,19 @@ describe('the status for systemd', () => {
     'checks for a stuck chart when etcd is %s and no step ran for %d ms',
     (state, quietMs, isDeaf) => {
       const report = { ...degraded, etcd: { ...degraded.etcd, state } };
-      expect(standingOf(report, quietMs).isDeaf).toBe(isDeaf);
+      expect(serviceStatusOf(report, quietMs).isDeaf).toBe(isDeaf);
     },
   );
 });
 
 describe('systemd is sent', () => {
-  const told: Told = { isReady: true, words: 'well', atMs: 10_000 };
-  const now: Standing = { serves: true, words: 'well', isDeaf: false };
+  const told: LastNotification = { isReady: true, words: 'well', atMs: 10_000 };
+  const now: ServiceStatus = { serves: true, words: 'well', isDeaf: false };
   const at = (nowMs: number) => ({ nowMs, everyMs: 60_000 });
 
-  test.each<readonly [string, Partial<Told>, Partial<Standing>, number, readonly string[]]>([
+  test.each<
+    readonly [string, Partial<LastNotification>, Partial<ServiceStatus>, number, readonly string[]]
+  >([
     ['nothing while the status is unchanged', {}, {}, 69_000, []],
     ['a watchdog ping when it is due', {}, {}, 70_000, ['STATUS=well', 'WATCHDOG=1']],
     [
@@ -69,6 +71,8 @@ describe('systemd is sent', () => {
     ],
     ['no watchdog ping for an unresponsive node', {}, { isDeaf: true }, 70_000, ['STATUS=well']],
   ])('%s', (_, before, change, nowMs, notice) => {
-    expect(nextNotice({ ...told, ...before }, { ...now, ...change }, at(nowMs))).toEqual(notice);
+    expect(nextNotification({ ...told, ...before }, { ...now, ...change }, at(nowMs))).toEqual(
+      notice,
+    );
   });
 });

@@ -1,10 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { readAnswer, readControl } from '../../../../src/control-store/files/read-control.ts';
+import {
+  readCommandResponse,
+  readControl,
+} from '../../../../src/control-store/files/read-control.ts';
 import {
   addCommand,
   markCreated,
   removeCommand,
-  writeAnswer,
+  writeCommandResponse,
   writeOwner,
   writeSpec,
 } from '../../../../src/control-store/files/write-control.ts';
@@ -107,9 +110,9 @@ test('the control files record which cluster owns them', async () => {
 
 test('the latest response is kept for operators who can only read the store', async () => {
   const store = new MemoryStore();
-  expect(await readAnswer(store, anyTime())).toBeNull();
+  expect(await readCommandResponse(store, anyTime())).toBeNull();
   const answer = { backup: 's1', sentence: 'no', answeredAt: now.toISOString() };
-  await writeAnswer(store, { ...answer, sentence: 'yes' }, anyTime());
-  await writeAnswer(store, answer, anyTime());
-  expect(await readAnswer(store, anyTime())).toMatchObject(answer);
+  await writeCommandResponse(store, { ...answer, sentence: 'yes' }, anyTime());
+  await writeCommandResponse(store, answer, anyTime());
+  expect(await readCommandResponse(store, anyTime())).toMatchObject(answer);
 });

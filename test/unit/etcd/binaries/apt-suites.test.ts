@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { AptSource } from '../../../../src/etcd/binaries/apt-sources.ts';
-import { parseOsRelease, suitesToAsk } from '../../../../src/etcd/binaries/apt-suites.ts';
+import { parseOsRelease, suitesToSearch } from '../../../../src/etcd/binaries/apt-suites.ts';
 
 const debian = parseOsRelease('ID=debian\nVERSION_CODENAME=bookworm\nNAME="Debian GNU/Linux"\n');
 
@@ -10,7 +10,7 @@ function source(uri: string, ...suites: string[]): AptSource {
 
 /** Formats each suite to query as `suite: uri suite, uri suite`. */
 function asked(sources: readonly AptSource[], osRelease = debian): string[] {
-  return suitesToAsk(sources, osRelease).map(
+  return suitesToSearch(sources, osRelease).map(
     ({ name, sources: lines }) =>
       `${name}: ${lines.map(({ uri, suite }) => `${uri} ${suite}`).join(', ')}`,
   );
@@ -42,7 +42,7 @@ describe('the suites to search for etcd', () => {
 
   test('keep the mirror’s trust settings', () => {
     const trust = { 'Signed-By': '/k.gpg' };
-    const suites = suitesToAsk([{ ...source('http://m', 'bookworm'), trust }], debian);
+    const suites = suitesToSearch([{ ...source('http://m', 'bookworm'), trust }], debian);
     expect(suites.map(({ sources }) => sources[0])).toEqual(
       ['bookworm', 'trixie', 'forky', 'sid'].map((suite) => ({
         uri: 'http://m',
@@ -94,7 +94,7 @@ describe('the suites to search for etcd', () => {
     const mint = parseOsRelease(
       'ID=linuxmint\nID_LIKE="ubuntu debian"\nVERSION_CODENAME=wilma\nUBUNTU_CODENAME=noble\n',
     );
-    const suites = suitesToAsk([source('http://u/ubuntu', 'noble')], mint);
+    const suites = suitesToSearch([source('http://u/ubuntu', 'noble')], mint);
     expect(suites[0]?.sources[0]?.component).toBe('universe');
     expect(suites[0]?.name).toBe('noble');
     expect(suites.at(-1)?.name).toBe('devel');

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import {
   EtcdFault,
-  faultOf,
   isCertificateError,
+  plainErrorOf,
   toEtcdFault,
 } from '../../../../src/etcd/client/etcd-fault.ts';
 
@@ -38,17 +38,17 @@ describe('the classification of an etcd error', () => {
     ['13 INTERNAL: something new', 'unknown'],
     ['Lease 12 is expired or revoked', 'unknown'],
   ])('%s is %s', (text, code) => {
-    expect(faultOf(new Error(text)).code).toBe(code);
+    expect(plainErrorOf(new Error(text)).code).toBe(code);
   });
 
   test('keeps etcd’s message without the gRPC noise', () => {
-    expect(faultOf(new Error('14 UNAVAILABLE: etcdserver: no leader'))).toEqual({
+    expect(plainErrorOf(new Error('14 UNAVAILABLE: etcdserver: no leader'))).toEqual({
       code: 'no-leader',
       message: 'etcdserver: no leader',
     });
     const refused = 'connect ECONNREFUSED 10.0.0.5:2379';
     const told = `14 UNAVAILABLE: No connection established. Last error: Error: ${refused}. Resolution note: `;
-    expect(faultOf(new Error(told)).message).toBe(`no connection (${refused})`);
+    expect(plainErrorOf(new Error(told)).message).toBe(`no connection (${refused})`);
   });
 
   test('does not wrap an EtcdFault again, and keeps the cause', () => {

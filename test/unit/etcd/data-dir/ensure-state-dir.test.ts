@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
+  assertOwnDirectory,
   ensureStateDir,
-  refuseForeignDirectory,
 } from '../../../../src/etcd/data-dir/ensure-data-dir.ts';
 
 let folder: string;
@@ -49,8 +49,8 @@ describe('the state directory', () => {
       ),
     });
     expect(await modeOf(stateDir)).toBe(0o755);
-    await expect(refuseForeignDirectory('data', stateDir)).rejects.toThrow('The data directory');
-    await refuseForeignDirectory('data', join(folder, 'nowhere'));
+    await expect(assertOwnDirectory('data', stateDir)).rejects.toThrow('The data directory');
+    await assertOwnDirectory('data', join(folder, 'nowhere'));
   });
 
   test.runIf(isRoot)('is refused if it contains another user’s file', async () => {

@@ -19,7 +19,7 @@ import {
   peer,
   peerUrlOf,
   policy,
-  raftLooks,
+  raftSamples,
   removalOfGone,
   status,
 } from '../../../support/builders.ts';
@@ -66,7 +66,7 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
     linearizableRead: async () => undefined,
     raftProgress: async () => {
       if (progress === null) throw new Error('the leader cannot be asked');
-      return progress ?? raftLooks({ ma: 1_002, mb: 1_002, mc: 990 }).first;
+      return progress ?? raftSamples({ ma: 1_002, mb: 1_002, mc: 990 }).first;
     },
     grantLease: async () => `${++leases}`,
     renewLease,
@@ -215,7 +215,7 @@ describe('a membership change', () => {
   });
 
   test('a voter that still follows the leader stays, whatever else is silent', async () => {
-    const { deps, asked } = cluster({ progress: raftLooks({ mc: 1_002 }).first });
+    const { deps, asked } = cluster({ progress: raftSamples({ mc: 1_002 }).first });
     expect(await changeMembership(removalOfGone, deps)).toMatchObject({
       kind: 'refused',
       refusal: { rule: 'S11' },
@@ -341,7 +341,7 @@ describe('a membership change', () => {
   });
 
   test('S12: the leader is queried about a member before its address is taken over', async () => {
-    const { deps, asked } = cluster({ progress: raftLooks({ mc: 1_002 }).first });
+    const { deps, asked } = cluster({ progress: raftSamples({ mc: 1_002 }).first });
     const own = { memberId: 'mc', peerUrl: peerUrlOf('c') };
     expect(await replaceMember(own, deps)).toMatchObject({
       kind: 'refused',

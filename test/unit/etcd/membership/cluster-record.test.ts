@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import {
-  nextRecord,
   readClusterRecord,
+  serializeRecord,
   writeClusterRecord,
 } from '../../../../src/etcd/membership/cluster-record.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
@@ -76,6 +76,6 @@ test('a record that is there already stays, and is given back', async () => {
 
 test('the next record keeps unknown fields from a later e2d, but no other old field', () => {
   const before = JSON.stringify({ lineage: 'l', requiredSize: 3, wantedSize: 5, ofLater: [7] });
-  const next = nextRecord({ lineage: 'l', requiredSize: 5 }, before);
+  const next = serializeRecord({ lineage: 'l', requiredSize: 5 }, before);
   expect(JSON.parse(next)).toEqual({ lineage: 'l', requiredSize: 5, ofLater: [7] });
 });

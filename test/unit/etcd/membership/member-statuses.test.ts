@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Member } from '../../../../machines/facts.ts';
-import { askMembers } from '../../../../src/etcd/membership/member-statuses.ts';
+import { queryMembers } from '../../../../src/etcd/membership/member-statuses.ts';
 import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 
 const clusterId = 'c1';
@@ -28,7 +28,7 @@ function answering(url: string, memberId: string, cluster = clusterId) {
 }
 
 async function ask(members: readonly Member[], pool: ReturnType<typeof scriptedPool>) {
-  return askMembers({ clusterId, members }, pool, { timeoutMs: 1_000 });
+  return queryMembers({ clusterId, members }, pool, { timeoutMs: 1_000 });
 }
 
 test('one responding client URL of a member is enough', async () => {

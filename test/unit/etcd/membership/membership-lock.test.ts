@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
-  additionsOf,
   additionsPrefix,
+  additionsPrefixOf,
   removalsPrefix,
 } from '../../../../src/etcd/membership/keys.ts';
 import { acquireLock } from '../../../../src/etcd/membership/membership-lock.ts';
@@ -35,7 +35,7 @@ test('a removal or addition record without a lease does not count', async () => 
     { ...counted, key: `${removalsPrefix}a` },
     { ...back, key: `${removalsPrefix}b` },
   ];
-  const additions = [{ ...back, key: `${additionsOf('http://a:2380')}1` }];
+  const additions = [{ ...back, key: `${additionsPrefixOf('http://a:2380')}1` }];
   const etcd = scriptedEndpoint('http://a:1', {
     grantLease: async () => '1',
     transact: async () => ({ succeeded: true, found: [removals, additions], revision: '1' }),
@@ -68,7 +68,7 @@ test('repeated disk losses at one address count once', async () => {
 
 test('a foreign key among the additions does not block the lock', async () => {
   const url = 'http://a:2380';
-  const keys = [`${additionsOf(url)}1`, `${additionsPrefix}%/x`];
+  const keys = [`${additionsPrefixOf(url)}1`, `${additionsPrefix}%/x`];
   const additions = keys.map((key) => ({ ...counted, key }));
   const etcd = scriptedEndpoint('http://a:1', {
     grantLease: async () => '1',

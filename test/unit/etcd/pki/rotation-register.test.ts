@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
 import {
-  readRotationOrders,
   readRotationRegister,
+  readRotationRequest,
 } from '../../../../src/etcd/pki/rotation-register.ts';
 import { signRotation } from '../../../../src/etcd/pki/warrant.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
@@ -33,7 +33,7 @@ function read(value: unknown) {
       revision: '7',
     }),
   });
-  return readRotationOrders(etcd, { timeoutMs: 1000 });
+  return readRotationRequest(etcd, { timeoutMs: 1000 });
 }
 
 test('a rotation is read', async () => {

@@ -2,7 +2,7 @@ import { asyncScheduler, firstValueFrom, NEVER, of, take, toArray } from 'rxjs';
 import { expect, test } from 'vitest';
 import type { MemberList } from '../../../../machines/facts.ts';
 import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
-import { firstToList, probeMembers$ } from '../../../../src/etcd/probes/probe-members.ts';
+import { firstAvailableLister, probeMembers$ } from '../../../../src/etcd/probes/probe-members.ts';
 import { probeOwn$ } from '../../../../src/etcd/probes/probe-own.ts';
 import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 
@@ -72,6 +72,6 @@ test('the member list is read from the next endpoint if the first fails', async 
   const list: MemberList = { clusterId: 'c1', members: [] };
   const silent = scriptedEndpoint('http://a:1', {});
   const answering = scriptedEndpoint('http://b:1', { memberList: async () => list });
-  expect(await firstToList([silent, answering]).memberList()).toBe(list);
-  await expect(firstToList([silent]).memberList()).rejects.toThrow('http://a:1');
+  expect(await firstAvailableLister([silent, answering]).memberList()).toBe(list);
+  await expect(firstAvailableLister([silent]).memberList()).rejects.toThrow('http://a:1');
 });

@@ -4,22 +4,22 @@ import type { ClusterAnswer } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
 import {
-  type SurveyParts,
-  type SurveyTarget,
+  type ClusterProbeParts,
+  type ClusterProbeTarget,
+  probeClusters$,
   surveyCluster,
-  surveyCluster$,
 } from '../../../../src/etcd/probes/survey-cluster.ts';
 import { identity, member } from '../../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 
 const silent: ClusterAnswer = { kind: 'silent' };
 
-function at(...clientUrls: readonly string[]): readonly SurveyTarget[] {
+function at(...clientUrls: readonly string[]): readonly ClusterProbeTarget[] {
   return clientUrls.map((clientUrl) => ({ clientUrl, clusterId: null }));
 }
 
 /** Survey inputs for a new node of a three-member cluster that can reach these endpoints. */
-function among(...endpoints: readonly EtcdEndpoint[]): SurveyParts {
+function among(...endpoints: readonly EtcdEndpoint[]): ClusterProbeParts {
   return { endpoints: scriptedPool(...endpoints), seeker: identity('a') };
 }
 
@@ -33,7 +33,7 @@ describe('repeated surveys', () => {
     marbles(({ cold, hot, expectObservable }, scheduler) => {
       const targets$ = hot('u-------------', { u: at('http://a:1') });
       const survey = cold('--(a|)', { a: silent });
-      const answers$ = surveyCluster$({
+      const answers$ = probeClusters$({
         targets$,
         pauseMs: 3,
         survey$: () => survey,
@@ -49,7 +49,7 @@ describe('repeated surveys', () => {
       const b = 'http://b:1';
       const targets$ = hot('x-y-z---', { x: at(a), y: at(a, b), z: at(b, a) });
       const survey = cold('-----(a|)', { a: silent });
-      const answers$ = surveyCluster$({
+      const answers$ = probeClusters$({
         targets$,
         pauseMs: 9,
         survey$: () => survey,
@@ -64,7 +64,7 @@ describe('repeated surveys', () => {
     marbles(({ cold, hot, expectObservable, expectSubscriptions }, scheduler) => {
       const targets$ = hot('u---', { u: at('http://a:1') });
       const survey = cold('-----(a|)', { a: silent });
-      const answers$ = surveyCluster$({
+      const answers$ = probeClusters$({
         targets$,
         pauseMs: 3,
         survey$: () => survey,

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { withoutValuesOf } from '../../../../src/config/redact.ts';
+import { flagValueRedactor } from '../../../../src/config/redact.ts';
 import { classifyExit } from '../../../../src/etcd/process/classify-exit.ts';
 import { redactLog } from '../../../../src/etcd/process/redact-log.ts';
 
-const options = { dataDir: '/var/lib/etcd', removeSecrets: withoutValuesOf(['--x=extraarg']) };
+const options = { dataDir: '/var/lib/etcd', removeSecrets: flagValueRedactor(['--x=extraarg']) };
 const ts = '2026-01-01T01:00:00.000+0100';
 const line = (fields: object) => JSON.stringify({ level: 'warn', ts, msg: 'failed', ...fields });
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { haveKeysInCommon, prefixRange } from '../../../../src/etcd/users/key-range.ts';
+import { prefixesOverlap, prefixRange } from '../../../../src/etcd/users/key-range.ts';
 
 test.each([
   ['/shop/', '/shop0'],
@@ -43,5 +43,5 @@ test.each([
   ['/_e2c', '/_e2d', false],
   ['/shop/', '/_e2d', false],
 ])('%s and %s have keys in common: %s', (one, other, isSo) => {
-  expect(haveKeysInCommon(one, other)).toBe(isSo);
+  expect(prefixesOverlap(one, other)).toBe(isSo);
 });

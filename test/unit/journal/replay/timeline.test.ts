@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
 import { killedLine } from '../../../../src/cli/replay/states.ts';
 import type { Entry, Header } from '../../../../src/journal/entry.ts';
-import { type Instant, mergeRuns, type RunLog } from '../../../../src/journal/replay/timeline.ts';
+import {
+  mergeRuns,
+  type RunLog,
+  type TimelineEntry,
+} from '../../../../src/journal/replay/timeline.ts';
 import { probe, RecordedRun, settledRun } from './recorded-run.ts';
 
 function logOf({ segments }: Pick<RecordedRun, 'segments'>): RunLog {
@@ -15,9 +19,9 @@ function logOf({ segments }: Pick<RecordedRun, 'segments'>): RunLog {
   };
 }
 
-async function all(runs: readonly RunLog[]): Promise<Instant[]> {
+async function all(runs: readonly RunLog[]): Promise<TimelineEntry[]> {
   const { instants } = await mergeRuns(runs);
-  const found: Instant[] = [];
+  const found: TimelineEntry[] = [];
   for await (const instant of instants) found.push(instant);
   return found;
 }

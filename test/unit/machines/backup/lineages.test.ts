@@ -1,8 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { currentLineage, lineagesSince, takenOver } from '../../../../machines/backup/lineages.ts';
-import { leftAt } from '../../../../machines/backup/moment.ts';
-import { jumpsBeyond, leftBehindBy, revisionJump } from '../../../../machines/backup/past.ts';
+import {
+  currentLineage,
+  lineagesSince,
+  takeoverPoints,
+} from '../../../../machines/backup/lineages.ts';
+import { branchRevision } from '../../../../machines/backup/moment.ts';
+import { discardedByRestore, jumpsBeyond, revisionJump } from '../../../../machines/backup/past.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import type { PinnedSnapshot } from '../../../../machines/facts.ts';
 import {
@@ -123,7 +127,7 @@ describe('the history discarded by restoring an older snapshot', () => {
   };
 
   test('is ignored, but a later snapshot shows that the old cluster is still running', () => {
-    const back = restoredFrom(leftBehindBy(older, [older, newer], alone));
+    const back = restoredFrom(discardedByRestore(older, [older, newer], alone));
     const order = [back, older];
     expect(outcome([older, newer, back])).toEqual({ lineage: 'elm', order });
     expect(outcome([older, back])).toEqual({ lineage: 'elm', order });
@@ -131,7 +135,7 @@ describe('the history discarded by restoring an older snapshot', () => {
   });
 
   test('is empty if the newest snapshot was restored, so one more snapshot makes a fork', () => {
-    expect(leftBehindBy(older, [older], alone)).toEqual({});
+    expect(discardedByRestore(older, [older], alone)).toEqual({});
     const copy = restoredFrom({});
     expect(outcome([older, copy])).toEqual({ lineage: 'elm', order: [copy, older] });
     expect(outcome([older, newer, copy])).toEqual({ leaves: ['elm', 'oak'] });
@@ -139,12 +143,12 @@ describe('the history discarded by restoring an older snapshot', () => {
 
   test('is recorded if an operator named the snapshot, even when there is no newer one', () => {
     const chosen = { revision: 10, isNamed: true };
-    expect(leftBehindBy(older, [older], chosen)).toEqual({ leftBehind: 'aaaaa1' });
+    expect(discardedByRestore(older, [older], chosen)).toEqual({ leftBehind: 'aaaaa1' });
   });
 
   test('is empty if the change log of the older snapshot reached a higher revision', () => {
     const further = { revision: 25, isNamed: false };
-    expect(leftBehindBy(older, [older, newer], further)).toEqual({});
+    expect(discardedByRestore(older, [older, newer], further)).toEqual({});
     const parent = { lineage: 'oak', snapshotId: older.id, revision: 25 };
     const heir = buildEntry({ lineage: 'elm', revision: 1025, parent });
     const order = [heir, newer, older];
@@ -157,16 +161,18 @@ describe('the history discarded by restoring an older snapshot', () => {
     const drill = buildEntry({ lineage: 'elm', revision: 1015, parent });
     const livesOn = { ...older, changesUpTo: 16 };
     expect(outcome([older, drill])).toMatchObject({ lineage: 'elm' });
-    expect([...takenOver([older, drill])]).toEqual([[older, 15]]);
+    expect([...takeoverPoints([older, drill])]).toEqual([[older, 15]]);
     expect(outcome([livesOn, drill])).toEqual({ leaves: ['elm', 'oak'] });
     expect(lineagesSince([livesOn, drill], 'oak')).toEqual(['oak']);
-    expect(leftAt(livesOn, { entries: [livesOn, drill], restored: null })).toBeNull();
+    expect(branchRevision(livesOn, { entries: [livesOn, drill], restored: null })).toBeNull();
     const ordered = { ...parent, leftBehind: 'aaaaa1' };
-    expect([...takenOver([older, buildEntry({ ...drill.record, parent: ordered })])]).toEqual([]);
+    expect([...takeoverPoints([older, buildEntry({ ...drill.record, parent: ordered })])]).toEqual(
+      [],
+    );
   });
 
   test('is empty for a snapshot without a lineage', () => {
-    expect(leftBehindBy(singleEntry, [older, newer, singleEntry], alone)).toEqual({});
+    expect(discardedByRestore(singleEntry, [older, newer, singleEntry], alone)).toEqual({});
   });
 });
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { historiesOfLineage, placeOf, rivalsAt } from '../../../../machines/backup/lived.ts';
-import type { Moment } from '../../../../machines/backup/moment.ts';
+import { historiesOfLineage, historyIndexAt, rivalsAt } from '../../../../machines/backup/lived.ts';
+import type { PointInTime } from '../../../../machines/backup/moment.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { buildEntry, NOW_MS } from '../../backup/catalogue/build-entries.ts';
 
-const at = (hour: number): Moment => ({ kind: 'time', timeMs: NOW_MS + hour * 3_600_000 });
+const at = (hour: number): PointInTime => ({ kind: 'time', timeMs: NOW_MS + hour * 3_600_000 });
 
 function entry(hour: number, lineage: string, parent: Partial<SnapshotRecord['parent']> = null) {
   const whole = parent && { lineage: '', snapshotId: 'any', revision: 1, ...parent };
@@ -25,7 +25,7 @@ test('each lineage covers the time until its successor replaced it', () => {
   const lived = historiesOfLineage(entries, 'yew');
   expect(lived.map(({ lineage }) => lineage)).toEqual(['yew', 'fir', 'elm', 'oak']);
   expect(lived.map(({ heir }) => heir?.record.lineage)).toEqual([undefined, 'yew', 'fir', 'elm']);
-  const lineageAt = (hour: number) => lived[placeOf(at(hour), lived)]?.lineage;
+  const lineageAt = (hour: number) => lived[historyIndexAt(at(hour), lived)]?.lineage;
   const found = [-1, 1.5, 3, 5, 7].map(lineageAt);
   expect(found).toEqual([undefined, 'oak', 'elm', 'fir', 'yew']);
 });
@@ -41,7 +41,7 @@ test('after a manual restore from an ended lineage, another may cover the same t
   const all = [...entries, byHand];
   const lived = historiesOfLineage(all, 'ash');
   const rivals = (hour: number) => {
-    const history = lived[placeOf(at(hour), lived)];
+    const history = lived[historyIndexAt(at(hour), lived)];
     return history && rivalsAt(at(hour), history, { entries: all, lived });
   };
   expect(rivals(0.5)).toEqual([]);

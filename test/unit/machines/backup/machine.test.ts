@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
-import { electorateOf } from '../../../../machines/quorum.ts';
+import { votersKeyOf } from '../../../../machines/quorum.ts';
 import { evidence, member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -208,13 +208,13 @@ describe('snapshots', () => {
   test('S2: are repeated immediately if a member joined during the upload', () => {
     const run = leader().elapse('snapshotPause');
     const both = { members: [member('a'), member('b')], statuses: statuses('a', 'b') };
-    const electorate = electorateOf([member('a')]);
+    const electorate = votersKeyOf([member('a')]);
     run.send(observed(4, both)).done('takeSnapshot', { ...taken, electorate });
     run.done('thinStore', pruned);
     expect(run.running, 'that was seen before').not.toContain('takeSnapshot');
     run.send(observed(6, both));
     expect(run.running).toContain('takeSnapshot');
-    run.done('takeSnapshot', { ...taken, electorate: electorateOf(both.members), atMs: 7 });
+    run.done('takeSnapshot', { ...taken, electorate: votersKeyOf(both.members), atMs: 7 });
     run.send(observed(8, both));
     expect(run.running).not.toContain('takeSnapshot');
   });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ordinalAfter, type Past } from '../../../../machines/backup/past.ts';
+import { ordinalAfter, type StoredLineageState } from '../../../../machines/backup/past.ts';
 import { planRetention } from '../../../../machines/backup/retention.ts';
 import { recentRollBack } from '../../../../machines/backup/roll-back.ts';
 import {
@@ -30,7 +30,7 @@ test('still reports the rollback after a later restore', () => {
 
 test('a cluster that diverges from its stored changes also starts a new history', () => {
   const past = { newest: abandoned, isInDoubt: false };
-  const ordinalAt = (revision: number, changes: Past['changes']) =>
+  const ordinalAt = (revision: number, changes: StoredLineageState['changes']) =>
     ordinalAfter(changes === undefined ? past : { ...past, changes }, {
       revision,
       raftTerm: 2,

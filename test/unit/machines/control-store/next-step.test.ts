@@ -4,7 +4,7 @@ import type {
   ControlCommand,
   ControlFiles,
 } from '../../../../machines/control-store/control-files.ts';
-import { judgeControl } from '../../../../machines/control-store/next-step.ts';
+import { nextControlStep } from '../../../../machines/control-store/next-step.ts';
 
 const cluster = { lineage: 'oak', ancestors: ['seed'], version: '3.5.7', refuse: () => null };
 const spec = (memberCount = 3, etcdVersion = '3.5.7'): ClusterSpec => ({
@@ -17,7 +17,10 @@ function judged(
   { agreed = spec() as ClusterSpec | null, ordered = spec(3, ''), more = {} } = {},
 ) {
   const all = { spec: spec(), isMarkedCreated: true, commands: [], problems: [], ...files };
-  return judgeControl({ files: all, agreed: { spec: agreed }, ordered }, { ...cluster, ...more });
+  return nextControlStep(
+    { files: all, agreed: { spec: agreed }, ordered },
+    { ...cluster, ...more },
+  );
 }
 
 const command: ControlCommand = {
@@ -131,14 +134,16 @@ test.each([
 test('claims a lost cluster’s control files if their command restored this cluster', () => {
   const files = { spec: spec(1), isMarkedCreated: true, commands: [command], problems: [] };
   const reading = { files: { ...files, owner: 'elm' }, agreed: null, ordered: spec() };
-  expect(judgeControl({ ...reading, restoredFrom: 's1' }, cluster).step).toEqual({ kind: 'claim' });
-  expect(judgeControl({ ...reading, restoredFrom: 's2' }, cluster).step).toBeNull();
+  expect(nextControlStep({ ...reading, restoredFrom: 's1' }, cluster).step).toEqual({
+    kind: 'claim',
+  });
+  expect(nextControlStep({ ...reading, restoredFrom: 's2' }, cluster).step).toBeNull();
 });
 
 test('does not run commands that predate this lineage', () => {
   const files = { spec: spec(1), isMarkedCreated: true, commands: [command], problems: [] };
   const reading = { files, agreed: null, ordered: spec() };
-  expect(judgeControl(reading, cluster).step).toEqual({
+  expect(nextControlStep(reading, cluster).step).toEqual({
     kind: 'begin',
     commands: [command],
     restoredFrom: null,
@@ -168,6 +173,6 @@ describe('a restore command', () => {
 });
 
 test('takes no action when the control files cannot be read', () => {
-  const verdict = judgeControl({ code: 'E2D_STORE_UNREACHABLE', message: 'no answer' }, cluster);
+  const verdict = nextControlStep({ code: 'E2D_STORE_UNREACHABLE', message: 'no answer' }, cluster);
   expect(verdict).toEqual({ step: null, problem: 'they cannot be read (no answer)' });
 });

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
 import {
-  nextReachProbe,
+  nextAbsenceProbe,
   runningAmong,
-  withAbsentees,
+  withAbsentVoters,
 } from '../../../../machines/lifecycle/absentees.ts';
 import { member, peer } from '../../../support/builders.ts';
 
@@ -43,7 +43,7 @@ describe('members that the cluster has kept writing without', () => {
       [],
     ],
   ])('%s', (_, seen, known, expected) => {
-    expect(nextReachProbe(seen, known).without).toEqual(expected);
+    expect(nextAbsenceProbe(seen, known).without).toEqual(expected);
   });
 });
 
@@ -60,7 +60,7 @@ test('uses the recorded absentees only if the record belongs to the same member'
   const owner = { memberId: 'ma', clusterId: 'c1' };
   const data = { kind: 'readable', member: owner } as const;
   const reach = { ...owner, index: 9, without: [c] };
-  expect(withAbsentees(data, reach)).toEqual({ ...data, servedWithout: [c] });
-  expect(withAbsentees(data, { ...reach, clusterId: 'c2' })).toBe(data);
-  expect(withAbsentees(data, null)).toBe(data);
+  expect(withAbsentVoters(data, reach)).toEqual({ ...data, servedWithout: [c] });
+  expect(withAbsentVoters(data, { ...reach, clusterId: 'c2' })).toBe(data);
+  expect(withAbsentVoters(data, null)).toBe(data);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
+  type ClusterQuery,
   chooseCluster,
-  type Seeker,
   type SeenCluster,
 } from '../../../../machines/lifecycle/choose-cluster.ts';
 import { identity, member } from '../../../support/builders.ts';
@@ -18,7 +18,7 @@ const rebuilt = cluster('c2', 'b', { lineage: 'l2', requiredSize: 3, parent });
 const nameless = cluster('c4', 'jkl', null);
 const known = { clusterId: 'c1', lineage: 'l1' };
 
-test.each<[string, Partial<Seeker>, readonly SeenCluster[], string]>([
+test.each<[string, Partial<ClusterQuery>, readonly SeenCluster[], string]>([
   ['a member chooses its own cluster', known, [other, ours], 'c1'],
   [
     'a member prefers its own cluster to one that was built from a copy',

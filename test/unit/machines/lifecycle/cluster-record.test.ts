@@ -4,10 +4,10 @@ import {
   isOutdated,
   settledRecord,
 } from '../../../../machines/lifecycle/cluster-record.ts';
-import type { Belonging } from '../../../../machines/lifecycle/strangers.ts';
+import type { ClusterAffiliation } from '../../../../machines/lifecycle/strangers.ts';
 import { peer } from '../../../support/builders.ts';
 
-const ours: Belonging = { clusterId: 'c1', lineage: 'l1' };
+const ours: ClusterAffiliation = { clusterId: 'c1', lineage: 'l1' };
 const like = (name: string, lineage: string, clusterId = 'c1') =>
   peer(name, { clusterId, lineage });
 const isForeign = (lineage: string, peers: Parameters<typeof isForeignRecord>[2], own = ours) =>

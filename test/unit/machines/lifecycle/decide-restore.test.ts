@@ -17,7 +17,7 @@ import { decide } from '../../../../machines/lifecycle/decide.ts';
 import { isRebuiltFrom } from '../../../../machines/lifecycle/decide-restore.ts';
 import type { LifecycleFacts } from '../../../../machines/lifecycle/lifecycle-facts.ts';
 import { type PlanStep, planStep, proposalOf } from '../../../../machines/lifecycle/plan.ts';
-import { markOf } from '../../../../machines/member-marks.ts';
+import { memberHash } from '../../../../machines/member-marks.ts';
 import { identity, lifecycleFacts, member, peer } from '../../../support/builders.ts';
 
 const readable = { kind: 'readable', member: null } as const;
@@ -172,7 +172,7 @@ const home = 'http://127.0.0.1:2380';
 const atHome = identity('fresh', { requiredSize: 1, peerUrl: home });
 const ofHome = { requiredSize: 1, voters: [{ id: 'ma', name: 'a', peerUrls: [home] }] };
 
-const ofMembers = { requiredSize: 3, voters: [member('a'), member('b'), member('c')] };
+const isMemberMetadataField = { requiredSize: 3, voters: [member('a'), member('b'), member('c')] };
 
 /** A member without a configured name that has lost its disk, including the state directory. */
 function formerMember(name: string): OwnData {
@@ -668,7 +668,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'new names at the addresses of all voters, and each machine remembers that it was the member',
-    { data: formerMember('a'), peers: renamed, store: 'snapshot', origin: ofMembers },
+    { data: formerMember('a'), peers: renamed, store: 'snapshot', origin: isMemberMetadataField },
     `${restores} S4`,
   ],
   [
@@ -677,7 +677,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
       data: formerMember('a'),
       peers: [...renamed.slice(1), peer('new', { peerUrl: 'http://b:2380' })],
       store: 'snapshot',
-      origin: ofMembers,
+      origin: isMemberMetadataField,
     },
     'ask S2',
   ],
@@ -687,7 +687,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
       data: formerMember('a'),
       peers: [...renamed.slice(1), formerPeer('x', 'http://b:2380')],
       store: 'snapshot',
-      origin: ofMembers,
+      origin: isMemberMetadataField,
     },
     'ask S2',
   ],
@@ -794,7 +794,7 @@ describe('the restore decision', () => {
       data: 'readable',
       lineage: 'l1',
       clusterId: 'c1',
-      memberMarks: [markOf(`m${name}`, '')],
+      memberMarks: [memberHash(`m${name}`, '')],
       log: { term: 2, index, isOlder: false },
     });
     const peers = [...losers, holder];

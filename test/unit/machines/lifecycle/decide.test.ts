@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { ClusterDesiredState } from '../../../../machines/cluster-orders.ts';
 import type { ClusterAnswer, Identity, Member } from '../../../../machines/facts.ts';
-import { nameOfUnnamed } from '../../../../machines/lifecycle/admission.ts';
+import { generatedNodeName } from '../../../../machines/lifecycle/admission.ts';
 import { decide } from '../../../../machines/lifecycle/decide.ts';
 import type { LifecycleFacts } from '../../../../machines/lifecycle/lifecycle-facts.ts';
 import { identity, lifecycleFacts, member, peer } from '../../../support/builders.ts';
@@ -753,7 +753,7 @@ test('S12: a new node that inherits a member’s address does not replace it imm
   const replaces = 'act remove-dead-then-rejoin S12';
   expect(at({ kind: 'none', lost: { memberId: 'ma', clusterId: 'c1' } })).toBe(replaces);
   expect(at({ kind: 'none' }, { ...newcomer, name: 'a' })).toBe(replaces);
-  expect(at({ kind: 'none' }, { ...newcomer, name: nameOfUnnamed(newcomer.nodeId) })).toBe(
+  expect(at({ kind: 'none' }, { ...newcomer, name: generatedNodeName(newcomer.nodeId) })).toBe(
     replaces,
   );
 });

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { OwnData } from '../../../../machines/disk-facts.ts';
 import type { Identity, Member, Peer } from '../../../../machines/facts.ts';
 import { decide } from '../../../../machines/lifecycle/decide.ts';
-import { memberMarksOf } from '../../../../machines/lifecycle/second-disk.ts';
+import { memberHashesOf } from '../../../../machines/lifecycle/second-disk.ts';
 import { identity, lifecycleFacts, member, peer, peerUrlOf } from '../../../support/builders.ts';
 
 const moved = 'http://new:2380';
@@ -36,7 +36,7 @@ function seen(name: string, disk: Disk, changes: Partial<Peer> = {}): Peer {
     lineage: 'l1',
     peerUrl: own.peerUrl,
     log: { term: 2, index: disk.index, isOlder: false },
-    memberMarks: memberMarksOf({ data, identity: own }),
+    memberMarks: memberHashesOf({ data, identity: own }),
     ...changes,
   });
 }

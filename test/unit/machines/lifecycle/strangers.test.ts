@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
-import { type Belonging, isStranger } from '../../../../machines/lifecycle/strangers.ts';
+import { type ClusterAffiliation, isStranger } from '../../../../machines/lifecycle/strangers.ts';
 import { peer } from '../../../support/builders.ts';
 
-const ours: Belonging = { clusterId: 'c1', lineage: 'l1', parentLineage: 'l0' };
+const ours: ClusterAffiliation = { clusterId: 'c1', lineage: 'l1', parentLineage: 'l0' };
 const settled = { clusterId: 'c9', lineage: 'l9' };
 const plan = { id: 'p9', stage: 'launched' } as const;
 

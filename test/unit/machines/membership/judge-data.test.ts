@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
+  compareDataHashes,
   isSuspect,
-  judgeData,
   matchesMajorityHash,
 } from '../../../../machines/membership/judge-data.ts';
 
@@ -21,7 +21,9 @@ test.each([
   // Two of five are not a majority, even though no other hash is shared by two members.
   [[7, 7, 8, null, null], { kind: 'disputed' }],
 ])('hashes %j: %j', (hashes, verdict) => {
-  expect(judgeData(hashes.map((hash, at) => ({ name: `n${at + 1}`, hash })))).toEqual(verdict);
+  expect(compareDataHashes(hashes.map((hash, at) => ({ name: `n${at + 1}`, hash })))).toEqual(
+    verdict,
+  );
 });
 
 test.each([

@@ -13,7 +13,7 @@ import {
   peer,
   peerUrlOf,
   policy,
-  raftLooks,
+  raftSamples,
   status,
   statuses,
 } from '../../../support/builders.ts';
@@ -152,8 +152,8 @@ describe('S11: removal', () => {
       'another running node does not report it as unreachable',
       { peers: [peer('b', { status: 'running' })] },
     ],
-    ['it holds what was just committed', { raft: raftLooks({ mc: 1_002 }) }],
-    ['its log still grows', { raft: raftLooks({ mc: 900 }, { mc: 950 }) }],
+    ['it holds what was just committed', { raft: raftSamples({ mc: 1_002 }) }],
+    ['its log still grows', { raft: raftSamples({ mc: 900 }, { mc: 950 }) }],
     ['the leader cannot be asked about it', { raft: null }],
     ['it is not in the list', { members: twoMembers, statuses: statuses('a', 'b') }],
   ])('is refused while %s', (_, changes) => {
@@ -162,7 +162,7 @@ describe('S11: removal', () => {
 
   test('accepts only the cloud’s confirmation in place of a leader that cannot be queried', () => {
     expect(refusedBy(gone, { raft: null, isTerminated: true })).toBeNull();
-    const following = { raft: raftLooks({ mc: 1_002 }), isTerminated: true };
+    const following = { raft: raftSamples({ mc: 1_002 }), isTerminated: true };
     expect(refusedBy(gone, following)).toBe('S11');
     const silentForOne = { peers: [peer('b', { status: 'running' })], isTerminated: true };
     expect(refusedBy(gone, silentForOne)).toBe('S11');
@@ -306,8 +306,8 @@ describe('S12: same address, empty disk', () => {
   });
 
   test('is refused while the old member follows the leader from elsewhere', () => {
-    expect(refusedBy(sameAddress, { raft: raftLooks({ mc: 1_002 }) })).toBe('S12');
-    expect(refusedBy(sameAddress, { raft: raftLooks({ mc: 900 }, { mc: 950 }) })).toBe('S12');
+    expect(refusedBy(sameAddress, { raft: raftSamples({ mc: 1_002 }) })).toBe('S12');
+    expect(refusedBy(sameAddress, { raft: raftSamples({ mc: 900 }, { mc: 950 }) })).toBe('S12');
     expect(refusedBy(sameAddress, { raft: null })).toBeNull();
   });
 
@@ -515,8 +515,8 @@ describe('the address of a member', () => {
     });
 
     test.each<[string, string, Partial<ClusterEvidence>]>([
-      ['S22: it holds what was just committed', 'S22', { raft: raftLooks({ mc: 1_002 }) }],
-      ['S22: its log still grows', 'S22', { raft: raftLooks({ mc: 900 }, { mc: 950 }) }],
+      ['S22: it holds what was just committed', 'S22', { raft: raftSamples({ mc: 1_002 }) }],
+      ['S22: its log still grows', 'S22', { raft: raftSamples({ mc: 900 }, { mc: 950 }) }],
       ['S22: it answers at its old address', 'S22', { statuses: statuses('a', 'b', 'c') }],
       ['S11: the leader cannot be asked about it', 'S11', { raft: null }],
       ['S11: the others have no quorum', 'S11', withoutQuorum],

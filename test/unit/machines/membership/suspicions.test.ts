@@ -6,7 +6,14 @@ import {
   type SuspicionFacts,
   updateSuspicions,
 } from '../../../../machines/membership/suspicions.ts';
-import { evidence, member, peer, policy, raftLooks, statuses } from '../../../support/builders.ts';
+import {
+  evidence,
+  member,
+  peer,
+  policy,
+  raftSamples,
+  statuses,
+} from '../../../support/builders.ts';
 
 function facts(atMs: number, changes: Partial<SuspicionFacts> = {}): SuspicionFacts {
   return { ...evidence(), atMs, ownMemberId: 'ma', maxGapMs: 5_000, ...changes };
@@ -62,14 +69,14 @@ describe('suspicions', () => {
       },
     ],
     ['reached by another node', { peers: [peer('b', { status: 'running' })] }],
-    ['heard by the leader', { raft: raftLooks({ mc: 900 }, { mc: 901 }) }],
+    ['heard by the leader', { raft: raftSamples({ mc: 900 }, { mc: 901 }) }],
     ['this node’s own', { ownMemberId: 'mc' }],
   ])('are never raised against a member that is %s', (_, changes) => {
     expect(updateSuspicions([], facts(0, changes))).toEqual([]);
   });
 
   test('are raised without clear evidence from the leader; the removal checks again', () => {
-    for (const raft of [null, raftLooks({ mc: 1_002 })]) {
+    for (const raft of [null, raftSamples({ mc: 1_002 })]) {
       expect(updateSuspicions([], facts(0, { raft }))).toMatchObject([{ memberId: 'mc' }]);
     }
   });

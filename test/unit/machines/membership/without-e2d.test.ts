@@ -11,7 +11,7 @@ import {
   member,
   peer,
   policy,
-  raftLooks,
+  raftSamples,
   settings,
   statuses,
 } from '../../../support/builders.ts';
@@ -38,8 +38,8 @@ describe('S11: a member that has no e2d yet', () => {
   });
 
   test.each<[string, Partial<ClusterEvidence>]>([
-    ['it follows the leader', { raft: raftLooks({ ma: 1_002, mb: 1_002, mc: 1_002 }) }],
-    ['its log grows', { raft: raftLooks({ ma: 1_002, mb: 1_002, mc: 1 }, { mc: 2 }) }],
+    ['it follows the leader', { raft: raftSamples({ ma: 1_002, mb: 1_002, mc: 1_002 }) }],
+    ['its log grows', { raft: raftSamples({ ma: 1_002, mb: 1_002, mc: 1 }, { mc: 2 }) }],
     ['the leader cannot be asked', { raft: null }],
   ])('is kept if its client port is unreachable from here but %s', (_, changes) => {
     const silent = { statuses: statuses('a', 'b'), peers: [witness, peer('d')], ...changes };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { HostSurvey } from '../../../../machines/disk-facts.ts';
+import type { HostCheck } from '../../../../machines/disk-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { survivorOf } from '../../../../machines/recovery/survivor.ts';
 import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
@@ -47,7 +47,7 @@ test('S15: a request discards no writes of this node that the operator was not s
 });
 
 /** A node whose etcd has just refused to start, with the result of the check of its files. */
-function rejected(check: NonNullable<HostSurvey['check']>): ChartRun {
+function rejected(check: NonNullable<HostCheck['check']>): ChartRun {
   const member = { memberId: 'ma', clusterId: 'c1', lineage: 'l1' };
   const data = { kind: 'readable', member: null, logEnd } as const;
   const reason = { kind: 'corrupt-data', sentence: 'The WAL is damaged.' } as const;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { HostSurvey } from '../../../../machines/disk-facts.ts';
+import type { HostCheck } from '../../../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../../../machines/exit-facts.ts';
 import type { ClusterAnswer, Identity, Peer } from '../../../../machines/facts.ts';
 import type { ChangeOutcome } from '../../../../machines/membership/effects.ts';
@@ -798,7 +798,7 @@ describe('stopping', () => {
 
   describe('a first launch whose etcd never responded', () => {
     /** Stops the node before or while etcd is up, leaving the disks as in `survey`. */
-    const ended = (run: ChartRun, survey: HostSurvey) => {
+    const ended = (run: ChartRun, survey: HostCheck) => {
       run.host = survey;
       run.send(stop);
       if (run.running.includes('handOverLeadership')) run.fails('handOverLeadership');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ClusterDesiredState } from '../../../../machines/cluster-orders.ts';
-import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
+import { settingsHash } from '../../../../machines/rolling-restart/next-settings.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -13,7 +13,7 @@ const orders: Partial<ClusterDesiredState> = { settings: before, wantedSettings:
  */
 function last(): ChartRun {
   const size = { lineage: 'l1', requiredSize: 3, ...orders };
-  const told = { settingsMark: markOf(wanted, null), etcdFetched: wanted.version };
+  const told = { settingsMark: settingsHash(wanted, null), etcdFetched: wanted.version };
   const peers = ['b', 'c'].map((name) =>
     peer(name, { status: 'running', data: 'readable', clusterId: 'c1', ...told }),
   );

@@ -3,7 +3,7 @@ import type { EtcdSettings } from '../../../../machines/cluster-orders.ts';
 import type { EtcdExitKind } from '../../../../machines/exit-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { withdrawalAdvice } from '../../../../machines/rolling-restart/fallback.ts';
-import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
+import { settingsHash } from '../../../../machines/rolling-restart/next-settings.ts';
 import { restartsUnderWay } from '../../../../machines/rolling-restart/progress.ts';
 import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
@@ -23,7 +23,7 @@ function adopted(wantedSettings: EtcdSettings, more: Parameters<typeof prepared>
     identity: identity('a', { ...ids, settings: previous, wantedSettings }),
     data: { kind: 'readable', member: null },
     adoptedPid: 7,
-    startedWith: markOf(previous, 'ma'),
+    startedWith: settingsHash(previous, 'ma'),
     ...more,
   });
   const run = new ChartRun(alone).done('prepare', facts).send(probed()).send(onlyMember);
@@ -57,7 +57,7 @@ describe.each([
   ['a new version', newVersion],
   ['new flags', newFlags],
 ])('S27: without quorum, etcd falls back from %s', (_, wanted) => {
-  const [before, after] = [markOf(previous, 'ma'), markOf(wanted, 'ma')];
+  const [before, after] = [settingsHash(previous, 'ma'), settingsHash(wanted, 'ma')];
 
   test.each(['E2D_ETCD_VERSION', 'E2D_ETCD_START', 'E2D_ETCD_NOT_FOUND', 'E2D_ETCD_BIN_DIR'])(
     'if the launch fails with %s',
@@ -121,7 +121,7 @@ test('S27: if the fallback also fails, both causes are reported and both are ret
     refusedBy: ['a'],
     fallbacks: [expect.stringMatching(/It was bad-flags\. .*launchEtcd failed/)],
   });
-  expect(launched(afterPause(run))).toBe(markOf(newVersion, 'ma'));
+  expect(launched(afterPause(run))).toBe(settingsHash(newVersion, 'ma'));
   expect(restartsUnderWay(serves(run).context)).toMatchObject({ refusedBy: [], done: ['a'] });
 });
 
@@ -129,7 +129,7 @@ test('S27: a fallback that has served stays in place after a crash', () => {
   const reason = { kind: 'killed', sentence: 'It was killed.' } as const;
   const run = serves(exits(stoppedFor(newVersion), 'bad-flags'));
   run.send({ type: 'etcd.exited', atMs: 0, reason });
-  expect(launched(afterPause(exits(afterPause(run), 'killed')))).toBe(markOf(previous, 'ma'));
+  expect(launched(afterPause(exits(afterPause(run), 'killed')))).toBe(settingsHash(previous, 'ma'));
 });
 
 test('a request that replaces a failed upgrade is applied in one restart', () => {
@@ -138,7 +138,7 @@ test('a request that replaces a failed upgrade is applied in one restart', () =>
     .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 })
     .done('handOverLeadership', { moved: false }, 'handOverBeforeRestart')
     .done('stopEtcd', null, 'endBeforeRestart');
-  expect(launched(run)).toBe(markOf(restart, 'ma'));
+  expect(launched(run)).toBe(settingsHash(restart, 'ma'));
 });
 
 test('S2: data counts as damaged if the previous binary also rejects it', () => {

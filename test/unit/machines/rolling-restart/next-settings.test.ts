@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { EtcdSettings } from '../../../../machines/cluster-orders.ts';
 import {
-  markOf,
   nextSettings,
-  unmarked,
+  noSettingsHash,
+  settingsHash,
 } from '../../../../machines/rolling-restart/next-settings.ts';
 import {
   refuseQuota,
@@ -15,10 +15,13 @@ const raft = (heartbeat: number, election: number): EtcdSettings => ({
 });
 
 /** Returns each set of settings that the members pass through, in order. */
-function wayTo(wantedSettings: EtcdSettings, settings?: EtcdSettings): readonly EtcdSettings[] {
+function controlAddressOf(
+  wantedSettings: EtcdSettings,
+  settings?: EtcdSettings,
+): readonly EtcdSettings[] {
   const next = nextSettings({ ...(settings && { settings }), wantedSettings });
   const isEnd = JSON.stringify(next) === JSON.stringify(wantedSettings);
-  return isEnd ? [next] : [next, ...wayTo(wantedSettings, next)];
+  return isEnd ? [next] : [next, ...controlAddressOf(wantedSettings, next)];
 }
 
 describe('the members’ next settings', () => {
@@ -29,15 +32,21 @@ describe('the members’ next settings', () => {
 
   test('are the desired ones immediately if the Raft timeouts allow it', () => {
     const quota = { flags: { 'quota-backend-bytes': '1' } };
-    expect(wayTo(quota)).toEqual([quota]);
-    expect(wayTo(raft(100, 3_000))).toEqual([raft(100, 3_000)]);
-    expect(wayTo(raft(50, 1_000))).toEqual([raft(50, 1_000)]);
+    expect(controlAddressOf(quota)).toEqual([quota]);
+    expect(controlAddressOf(raft(100, 3_000))).toEqual([raft(100, 3_000)]);
+    expect(controlAddressOf(raft(50, 1_000))).toEqual([raft(50, 1_000)]);
   });
 
   test('raise the election timeout before the heartbeat interval, and lower it afterwards', () => {
-    expect(wayTo(raft(500, 5_000))).toEqual([raft(100, 5_000), raft(500, 5_000)]);
-    expect(wayTo(raft(100, 1_000), raft(500, 5_000))).toEqual([raft(100, 5_000), raft(100, 1_000)]);
-    expect(wayTo({ flags: {} }, raft(500, 5_000))).toEqual([raft(100, 5_000), { flags: {} }]);
+    expect(controlAddressOf(raft(500, 5_000))).toEqual([raft(100, 5_000), raft(500, 5_000)]);
+    expect(controlAddressOf(raft(100, 1_000), raft(500, 5_000))).toEqual([
+      raft(100, 5_000),
+      raft(100, 1_000),
+    ]);
+    expect(controlAddressOf({ flags: {} }, raft(500, 5_000))).toEqual([
+      raft(100, 5_000),
+      { flags: {} },
+    ]);
   });
 
   test('step through the intermediate versions, and change nothing else until the last one', () => {
@@ -54,7 +63,7 @@ describe('the members’ next settings', () => {
       flags: { ...raft(500, 5_000).flags, 'max-txn-ops': '9' },
       restarts: { ma: 3 },
     };
-    expect(wayTo(wanted)[0]).toEqual({
+    expect(controlAddressOf(wanted)[0]).toEqual({
       flags: { ...raft(100, 5_000).flags, 'max-txn-ops': '9' },
       restarts: { ma: 3 },
     });
@@ -65,15 +74,15 @@ describe('the settings fingerprint', () => {
   test('differs for different flags, and for a member that is due to restart', () => {
     const flags = { 'max-txn-ops': '9' };
     const marks = [
-      markOf({ flags: {} }, 'ma'),
-      markOf({ flags }, 'ma'),
-      markOf({ flags, restarts: { ma: 1 } }, 'ma'),
-      markOf({ flags, restarts: { ma: 2 } }, 'ma'),
-      markOf({ flags: {}, restarts: { ma: 2 } }, 'ma'),
+      settingsHash({ flags: {} }, 'ma'),
+      settingsHash({ flags }, 'ma'),
+      settingsHash({ flags, restarts: { ma: 1 } }, 'ma'),
+      settingsHash({ flags, restarts: { ma: 2 } }, 'ma'),
+      settingsHash({ flags: {}, restarts: { ma: 2 } }, 'ma'),
     ];
     expect(new Set(marks).size).toBe(marks.length);
-    expect(marks[0]).toBe(unmarked);
-    expect(markOf({ flags, restarts: { ma: 1 } }, 'mb')).toBe(markOf({ flags }, 'mb'));
+    expect(marks[0]).toBe(noSettingsHash);
+    expect(settingsHash({ flags, restarts: { ma: 1 } }, 'mb')).toBe(settingsHash({ flags }, 'mb'));
   });
 });
 

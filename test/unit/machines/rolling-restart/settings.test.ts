@@ -3,16 +3,16 @@ import type { ClusterDesiredState, EtcdSettings } from '../../../../machines/clu
 import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
-import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
+import { settingsHash } from '../../../../machines/rolling-restart/next-settings.ts';
 import { restartsUnderWay } from '../../../../machines/rolling-restart/progress.ts';
-import { ofDecision } from '../../../../machines/runtime/effect-input.ts';
+import { reasonFromDecision } from '../../../../machines/runtime/effect-input.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 import { expectIntendedChange, replacing } from '../../../support/intended-change.ts';
 
 const names = ['a', 'b', 'c'];
 const wantedSettings: EtcdSettings = { flags: { 'max-txn-ops': '9' } };
-const mark = markOf(wantedSettings, null);
+const mark = settingsHash(wantedSettings, null);
 
 type Told = Partial<Pick<Peer, 'settingsMark' | 'refusedSettings' | 'etcdFetched'>>;
 
@@ -64,7 +64,7 @@ describe('S25: cluster-wide etcd settings', () => {
     run.done('stopEtcd', null, 'endBeforeRestart');
     const { reason } = run.input('launchEtcd');
     expect(reason).toEqual({ rule: 'S14', sentence: expect.stringContaining('planned restart') });
-    const older = JSON.stringify(ofDecision(run.context).reason);
+    const older = JSON.stringify(reasonFromDecision(run.context).reason);
     for (const revision of [0, 1]) {
       expectIntendedChange('restart-rule', run, replacing(JSON.stringify(reason), older), revision);
     }
@@ -93,7 +93,7 @@ describe('S25: cluster-wide etcd settings', () => {
   test('another version waits until every member has it, and for a snapshot', () => {
     const wanted = { flags: {}, version: '3.6.15' };
     const store = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
-    const others = { settingsMark: markOf(wanted, null) };
+    const others = { settingsMark: settingsHash(wanted, null) };
     const run = leader(others, { wantedSettings: wanted }, { snapshots: store });
     run.done('fetchEtcd', '3.6.15');
     expect(announcementOf(run.snapshot)).toMatchObject({ etcdFetched: '3.6.15' });
@@ -129,7 +129,7 @@ describe('S25: cluster-wide etcd settings', () => {
   test('with a new version get a trial period, except in the last restart', () => {
     const wanted = { flags: {}, version: '3.6.15' };
     const restarted = (wantedSettings: EtcdSettings) => {
-      const others = { settingsMark: markOf(wanted, null), etcdFetched: '3.6.15' };
+      const others = { settingsMark: settingsHash(wanted, null), etcdFetched: '3.6.15' };
       const run = leader(others, { settings: { flags: {}, version: '3.6.14' }, wantedSettings });
       run.done('fetchEtcd', '3.6.15');
       run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 });
@@ -168,7 +168,7 @@ describe('S25: cluster-wide etcd settings', () => {
 
   test('fall back to the previous version if the new one never serves', () => {
     const wanted = { flags: {}, version: '3.6.15' };
-    const others = { settingsMark: markOf(wanted, null), etcdFetched: '3.6.15' };
+    const others = { settingsMark: settingsHash(wanted, null), etcdFetched: '3.6.15' };
     const run = leader(others, {
       settings: { flags: {}, version: '3.6.14' },
       wantedSettings: wanted,
@@ -189,7 +189,7 @@ describe('S25: cluster-wide etcd settings', () => {
     const wanted = { flags: { 'max-txn-ops': '99' }, version: '3.6.13' };
     const size = { lineage: 'l1', requiredSize: 3, settings, wantedSettings: wanted };
     run.send(probed({ size })).done('recordCluster', size).writes('rememberIdentity');
-    seen(run, { settingsMark: markOf(wanted, null) });
+    seen(run, { settingsMark: settingsHash(wanted, null) });
     expect(run.running).not.toContain('fetchEtcd');
     run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 });
     run.done('handOverLeadership', { moved: false }, 'handOverBeforeRestart');

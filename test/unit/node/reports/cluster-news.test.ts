@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
 import { clusterEventReporter } from '../../../../src/node/reports/cluster-news.ts';
-import type { News } from '../../../../src/runtime/news.ts';
+import type { LogEvent } from '../../../../src/runtime/news.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -10,7 +10,7 @@ const hung = { code: 'timeout', message: 'no answer' } as const;
 const silence = probed({ status: hung, serializable: hung, linearizable: hung });
 
 /** Returns a function that gives the log events of each step. Steps are ten seconds apart. */
-function teller(): (run: ChartRun) => readonly News[] {
+function teller(): (run: ChartRun) => readonly LogEvent[] {
   const tell = clusterEventReporter();
   let atMs = 0;
   return ({ snapshot, events }) => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { memberNews } from '../../../../src/node/reports/member-news.ts';
+import { memberEvents } from '../../../../src/node/reports/member-news.ts';
 import { member, peer, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -20,7 +20,7 @@ const whole: Scene = { answering: ['b', 'c'], heard: ['b', 'c'] };
 /** Plays the scenes in order, ten seconds each, and returns the logged messages. */
 function told(...scenes: readonly Scene[]): readonly string[] {
   const run: ChartRun = settledVoter();
-  const tell = memberNews();
+  const tell = memberEvents();
   return scenes.flatMap(({ answering, heard, stuck = [] }, at) => {
     const atMs = at * 10_000;
     const peers = heard.map((name) =>

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity, Member, Peer } from '../../../../machines/facts.ts';
-import { markOf } from '../../../../machines/member-marks.ts';
+import { memberHash } from '../../../../machines/member-marks.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
@@ -112,7 +112,7 @@ describe('the next action in the status', () => {
       });
       return statusReport(snapshot, inputs).next;
     };
-    const sentAway = peer('c', { data: 'readable', memberMarks: [markOf('mc', '')] });
+    const sentAway = peer('c', { data: 'readable', memberMarks: [memberHash('mc', '')] });
     expect(nextBeside(sentAway)).toBe(
       'the cluster has 2 of its 3 members, and c was removed by request. Start e2d on ' +
         'another machine, or run "e2d node return c"',

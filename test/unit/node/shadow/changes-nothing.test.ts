@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { asyncScheduler, of } from 'rxjs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { effectSentences } from '../../../../machines/effects.ts';
+import { effectDescriptions } from '../../../../machines/effects.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { createShadowEffects } from '../../../../src/node/shadow/effects.ts';
-import type { Neighbour } from '../../../../src/node/shadow/neighbour.ts';
+import type { ObservedEtcd } from '../../../../src/node/shadow/neighbour.ts';
 import { ShadowHost, type ShadowResources } from '../../../../src/node/shadow/shadow-host.ts';
 import { identity, member, settings, status } from '../../../support/builders.ts';
 
@@ -92,35 +92,38 @@ test.each([
     isFull: true,
     owner: { memberId: 'ma', clusterId: 'c1' },
   },
-] satisfies Neighbour[])('no effect changes anything when etcd’s state is $kind', async (now) => {
-  const asked = new Set<string>();
-  const etcd = obligingEtcd(asked);
-  const urls = { peerAdvertise: 'http://a:2380', clientAdvertise: 'http://a:2379' };
-  const [dataDir, stateDir] = [join(folder, 'data'), join(folder, 'state')];
-  const config = { dataDir, stateDir, urls, name: 'a', requiredSize: 1, host: 'a' } as never;
-  const before = files();
-  const resources = {
-    config,
-    own: etcd,
-    endpoints: { at: () => etcd },
-    scheduler: asyncScheduler,
-    host: new ShadowHost(config, of(now)),
-    // Shortens every wait to 1 ms.
-    clock: { ...systemClock, setTimeout: (run: () => void) => setTimeout(run, 1) },
-    gossip: null,
-    meetPeers: async () => null,
-    etcd: null,
-    unheard: new Map(),
-    voters: [],
-    belonging: { clusterId: 'c1', lineage: null },
-  } as unknown as ShadowResources;
-  const effects = createShadowEffects(resources, () => undefined);
-  const over = AbortSignal.timeout(300);
-  setMaxListeners(0, over);
-  // New effects are included automatically.
-  const names = Object.keys(effectSentences) as (keyof typeof effects)[];
-  const carriedOut = names.map((name) => effects[name](anyInput as never, over));
-  await Promise.allSettled(carriedOut);
-  expect([...asked].filter((name) => !asksOnly.includes(name))).toEqual([]);
-  expect(files()).toEqual(before);
-});
+] satisfies ObservedEtcd[])(
+  'no effect changes anything when etcd’s state is $kind',
+  async (now) => {
+    const asked = new Set<string>();
+    const etcd = obligingEtcd(asked);
+    const urls = { peerAdvertise: 'http://a:2380', clientAdvertise: 'http://a:2379' };
+    const [dataDir, stateDir] = [join(folder, 'data'), join(folder, 'state')];
+    const config = { dataDir, stateDir, urls, name: 'a', requiredSize: 1, host: 'a' } as never;
+    const before = files();
+    const resources = {
+      config,
+      own: etcd,
+      endpoints: { at: () => etcd },
+      scheduler: asyncScheduler,
+      host: new ShadowHost(config, of(now)),
+      // Shortens every wait to 1 ms.
+      clock: { ...systemClock, setTimeout: (run: () => void) => setTimeout(run, 1) },
+      gossip: null,
+      meetPeers: async () => null,
+      etcd: null,
+      unheard: new Map(),
+      voters: [],
+      belonging: { clusterId: 'c1', lineage: null },
+    } as unknown as ShadowResources;
+    const effects = createShadowEffects(resources, () => undefined);
+    const over = AbortSignal.timeout(300);
+    setMaxListeners(0, over);
+    // New effects are included automatically.
+    const names = Object.keys(effectDescriptions) as (keyof typeof effects)[];
+    const carriedOut = names.map((name) => effects[name](anyInput as never, over));
+    await Promise.allSettled(carriedOut);
+    expect([...asked].filter((name) => !asksOnly.includes(name))).toEqual([]);
+    expect(files()).toEqual(before);
+  },
+);

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BehaviorSubject } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Neighbour } from '../../../../src/node/shadow/neighbour.ts';
+import type { ObservedEtcd } from '../../../../src/node/shadow/neighbour.ts';
 import { ShadowHost } from '../../../../src/node/shadow/shadow-host.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
-const answers: Neighbour = {
+const answers: ObservedEtcd = {
   kind: 'answers',
   version: '3.6.14',
   isFull: false,
@@ -25,7 +25,7 @@ async function beside(dataDir: string) {
   const stateDir = folderIn(tmpdir());
   const notes = join(stateDir, 'shadow', 'data-place.json');
   const urls = { peerAdvertise: 'http://127.0.0.1:1', clientAdvertise: 'http://127.0.0.1:2' };
-  const neighbour$ = new BehaviorSubject<Neighbour>(answers);
+  const neighbour$ = new BehaviorSubject<ObservedEtcd>(answers);
   const host = new ShadowHost({ dataDir, stateDir, urls } as never, neighbour$);
   const said: unknown[] = [];
   const following = host.follow({ warn: (sentence: unknown) => said.push(sentence) });

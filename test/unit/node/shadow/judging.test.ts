@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { shadowIdentity } from '../../../../machines/lifecycle/identity-beside.ts';
 import { anyData } from '../../../../machines/node/facts.ts';
 import { firstStep, nextStep } from '../../../../machines/runtime/step.ts';
-import { shows } from '../../../../src/node/shadow/come-true.ts';
+import { changeStatusIn } from '../../../../src/node/shadow/come-true.ts';
 import { afterOneWrite } from '../../../../src/node/shadow/judge-change.ts';
-import { isLeftBehind } from '../../../../src/node/shadow/lost-touch.ts';
-import type { Neighbour } from '../../../../src/node/shadow/neighbour.ts';
+import { isOutOfSync } from '../../../../src/node/shadow/lost-touch.ts';
+import type { ObservedEtcd } from '../../../../src/node/shadow/neighbour.ts';
 import { identity, member, settings } from '../../../support/builders.ts';
 import { prepared } from '../../../support/chart-run.ts';
 
@@ -54,7 +54,7 @@ describe('a membership change', () => {
     ['listed elsewhere', move, [member('b', { peerUrls: ['http://d:2380'] })], 'done'],
     ['listed as before', move, [member('b')], null],
   ] as const)('is detected: %s', (_, change, members, expected) => {
-    expect(shows(change, { members })).toBe(expected);
+    expect(changeStatusIn(change, { members })).toBe(expected);
   });
 });
 
@@ -79,7 +79,7 @@ describe('whether the chart is out of date', () => {
     const event = { type: 'xstate.done.actor.prepare', output, actorId: 'prepare' };
     return nextStep(firstStep(settings()).snapshot, event).snapshot;
   };
-  const answering = (clusterId: string): Neighbour => ({
+  const answering = (clusterId: string): ObservedEtcd => ({
     kind: 'answers',
     version: '3.6.14',
     isFull: false,
@@ -92,6 +92,6 @@ describe('whether the chart is out of date', () => {
     ['is waiting, but another tool has started etcd', null, answering('c1'), true],
     ['remembers a cluster that was replaced', 7, answering('c2'), true],
   ] as const)('%s', (_, pid, neighbour, expected) => {
-    expect(isLeftBehind(done(pid), neighbour)).toBe(expected);
+    expect(isOutOfSync(done(pid), neighbour)).toBe(expected);
   });
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { statusReport } from '../../../../src/node/reports/status.ts';
-import { withMissedEtcd } from '../../../../src/node/shadow/missed-etcd.ts';
+import { withEtcdNotStarted } from '../../../../src/node/shadow/missed-etcd.ts';
 import { identity } from '../../../support/builders.ts';
 import { ChartRun, prepared, settledVoter } from '../../../support/chart-run.ts';
 
@@ -25,7 +25,7 @@ test.each([
 ])('a shadow reports that it will not start a missing etcd, %s', (_, { snapshot }) => {
   const report = statusReport(snapshot, inputs);
   expect(report.etcd.state).toMatch(/launching|backingOff/);
-  expect(withMissedEtcd(report)).toMatchObject({
+  expect(withEtcdNotStarted(report)).toMatchObject({
     etcd: { state: 'stopped' },
     waitingFor: null,
     next: expect.stringContaining('etcd is not running here, and e2d would have started it'),
@@ -34,5 +34,5 @@ test.each([
 
 test('a shadow leaves the report of a running etcd unchanged', () => {
   const report = statusReport(settledVoter().snapshot, inputs);
-  expect(withMissedEtcd(report)).toBe(report);
+  expect(withEtcdNotStarted(report)).toBe(report);
 });

@@ -60,7 +60,7 @@ test('reports the acknowledged writes when all disks are wiped', async () => {
 test('guarantees nothing once more disks were lost than quorum tolerates', async () => {
   const { world } = await worldWithWrites();
   for (const machine of world.machines) {
-    world.noteLoss(machine);
+    world.recordDiskLoss(machine);
     machine.disk.wipe();
   }
   expect(world.lostClusters.size).toBe(1);
@@ -70,9 +70,9 @@ test('guarantees nothing once more disks were lost than quorum tolerates', async
 test('one lost disk of three excuses nothing, even if it is lost again while empty', async () => {
   const { world } = await worldWithWrites();
   const machine = machineAt(world, 0);
-  world.noteLoss(machine);
+  world.recordDiskLoss(machine);
   machine.disk.wipe();
-  world.noteLoss(machine);
+  world.recordDiskLoss(machine);
   expect(world.lostClusters.size).toBe(0);
   for (const { disk } of world.machines) forget(disk, 'b');
   expect(sentences(world)).toHaveLength(1);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { clusterRecordKey } from '../../../../src/etcd/membership/keys.ts';
-import { Duties } from '../../../../src/simulation/checkers/duties.ts';
+import { BackgroundTasksChecker } from '../../../../src/simulation/checkers/duties.ts';
 import type { WorldEvent } from '../../../../src/simulation/events.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import {
@@ -15,11 +15,11 @@ import {
 
 async function watched(): Promise<{
   run: WorldRun;
-  checker: Duties;
+  checker: BackgroundTasksChecker;
   said: () => readonly string[];
 }> {
   let world: World | null = null;
-  const checker = new Duties(() => {
+  const checker = new BackgroundTasksChecker(() => {
     if (world === null) throw new Error('there is no world yet');
     return world;
   });

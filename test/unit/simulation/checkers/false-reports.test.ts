@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as waiting from '../../../../src/node/reports/waiting-for.ts';
-import { Liveness } from '../../../../src/simulation/checkers/liveness.ts';
-import { OneLineage } from '../../../../src/simulation/checkers/one-lineage.ts';
+import { LivenessChecker } from '../../../../src/simulation/checkers/liveness.ts';
+import { SingleLineageChecker } from '../../../../src/simulation/checkers/one-lineage.ts';
 import { Client } from '../../../../src/simulation/client.ts';
 import { inject } from '../../../../src/simulation/faults.ts';
 import { isClusterHealthy, isExpected } from '../../../../src/simulation/health.ts';
@@ -30,7 +30,7 @@ function isolate({ links, machines }: World, index: number): () => void {
 }
 
 function livenessOf(world: World): readonly string[] {
-  const checker = new Liveness();
+  const checker = new LivenessChecker();
   checker.finish(world);
   return checker.violations.map(({ sentence }) => sentence);
 }
@@ -42,7 +42,7 @@ function livenessOf(world: World): readonly string[] {
 async function rebuilt({ dropsGossip = false } = {}) {
   const run = await settledWorld();
   const { world } = run;
-  const checkers = [new OneLineage(), new Liveness()];
+  const checkers = [new SingleLineageChecker(), new LivenessChecker()];
   const look = () => {
     for (const checker of checkers) checker.look(world);
     world.time.setTimeout(look, 250);
@@ -134,7 +134,7 @@ describe('although every chart claims to be healthy and `contested`', () => {
       const { world, pass } = await settledWorld([], { maxRemovalsPerHour });
       const lost = machineAt(world, 2);
       const start = lost.powerOff();
-      world.noteLoss(lost);
+      world.recordDiskLoss(lost);
       lost.disk.wipe();
       isolate(world, 2);
       start();

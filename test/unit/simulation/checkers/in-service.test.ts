@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { InService } from '../../../../src/simulation/checkers/in-service.ts';
+import { ServedWritesChecker } from '../../../../src/simulation/checkers/in-service.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { answerOf, clientOf, machineAt, settledWorld } from './run-world.ts';
 
 function sentences(world: World): readonly string[] {
-  const checker = new InService();
+  const checker = new ServedWritesChecker();
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }

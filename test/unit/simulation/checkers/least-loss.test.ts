@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LeastLoss } from '../../../../src/simulation/checkers/least-loss.ts';
+import { MinimalLossChecker } from '../../../../src/simulation/checkers/least-loss.ts';
 import { restorableSources } from '../../../../src/simulation/checkers/restorable.ts';
 import { inject } from '../../../../src/simulation/faults.ts';
 import { runE2d } from '../../../../src/simulation/operator/commands.ts';
@@ -11,7 +11,7 @@ import { answerOf, clientOf, machineAt, settledWorld, storeOf, withStore } from 
  * snapshot lacks.
  */
 async function damagedCluster() {
-  const checker = new LeastLoss(() => run.world);
+  const checker = new MinimalLossChecker(() => run.world);
   const run = await settledWorld([checker], { ...withStore, size: 1 });
   const { world, pass } = run;
   const machine = machineAt(world, 0);

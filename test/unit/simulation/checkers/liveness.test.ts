@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Liveness } from '../../../../src/simulation/checkers/liveness.ts';
+import { LivenessChecker } from '../../../../src/simulation/checkers/liveness.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import {
   answerOf,
@@ -13,7 +13,7 @@ import {
 } from './run-world.ts';
 
 function verdict(world: World) {
-  const checker = new Liveness();
+  const checker = new LivenessChecker();
   checker.finish(world);
   return {
     isWell: checker.isWell,

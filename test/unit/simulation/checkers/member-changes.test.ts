@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { MemberChanges } from '../../../../src/simulation/checkers/member-changes.ts';
+import { MembershipChecker } from '../../../../src/simulation/checkers/member-changes.ts';
 import type { ConfigChangeEvent } from '../../../../src/simulation/etcd/events.ts';
 import { inject } from '../../../../src/simulation/faults.ts';
-import type { ClusterDraft, World } from '../../../../src/simulation/world.ts';
+import type { ClusterSettings, World } from '../../../../src/simulation/world.ts';
 import {
   answerOf,
   calmDraft,
@@ -15,8 +15,11 @@ import {
 } from './run-world.ts';
 
 /** A world with a checker that runs as often as it does in a simulation. */
-async function checkedWorld(draft: Partial<ClusterDraft> = {}) {
-  const checker: MemberChanges = new MemberChanges({ ...calmDraft, ...draft }, () => run.world);
+async function checkedWorld(draft: Partial<ClusterSettings> = {}) {
+  const checker: MembershipChecker = new MembershipChecker(
+    { ...calmDraft, ...draft },
+    () => run.world,
+  );
   const run = await settledWorld([checker], draft);
   const look = () => {
     checker.look(run.world);
@@ -27,7 +30,7 @@ async function checkedWorld(draft: Partial<ClusterDraft> = {}) {
   return { ...run, checker };
 }
 
-function said({ violations }: MemberChanges): readonly string[] {
+function said({ violations }: MembershipChecker): readonly string[] {
   return violations.map(({ rule, sentence }) => `${rule} ${sentence.replace(/^member \w+: /, '')}`);
 }
 
@@ -178,7 +181,7 @@ describe('changes that the model itself would refuse', () => {
   }
 
   function judged(...events: readonly ConfigChangeEvent[]): readonly string[] {
-    const checker = new MemberChanges({ ...calmDraft, maxRemovalsPerHour: 1 }, () => world);
+    const checker = new MembershipChecker({ ...calmDraft, maxRemovalsPerHour: 1 }, () => world);
     for (const one of events) checker.configChanged(one);
     return said(checker);
   }

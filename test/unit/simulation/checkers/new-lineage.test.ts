@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { NewLineage } from '../../../../src/simulation/checkers/new-lineage.ts';
+import { NewLineageChecker } from '../../../../src/simulation/checkers/new-lineage.ts';
 import { inject } from '../../../../src/simulation/faults.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { restoredWorld } from './restored-world.ts';
 import { answerOf, clientOf, machineAt, settledWorld } from './run-world.ts';
 
 function sentences(world: World) {
-  const checker = new NewLineage();
+  const checker = new NewLineageChecker();
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { OneLineage } from '../../../../src/simulation/checkers/one-lineage.ts';
+import { SingleLineageChecker } from '../../../../src/simulation/checkers/one-lineage.ts';
 import { EtcdDisk } from '../../../../src/simulation/etcd/disk.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { securedWorld } from './restored-world.ts';
 import { loseAll, settledWorld } from './run-world.ts';
 
 function sentences(world: World) {
-  const checker = new OneLineage();
+  const checker = new SingleLineageChecker();
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }
@@ -50,7 +50,7 @@ test('still reports it after its process has exited', async () => {
 describe('after disks were lost', () => {
   const looked = async (draft: Parameters<typeof settledWorld>[1]) => {
     const { run } = await securedWorld([], draft);
-    const checker = new OneLineage();
+    const checker = new SingleLineageChecker();
     checker.look(run.world);
     const said = () => checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
     return { run, checker, said };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
-import { OwnDataKept } from '../../../../src/simulation/checkers/own-data.ts';
+import { DataKeptChecker } from '../../../../src/simulation/checkers/own-data.ts';
 import {
   answerOf,
   clientOf,
@@ -18,7 +18,7 @@ function judged({ world }: WorldRun, effect: StepEffect): readonly string[] {
   const life = machineAt(world, 0).lives.at(-1);
   const entry = life?.entries.at(-1);
   if (life === undefined || entry === undefined) throw new Error('n1 never ran');
-  const checker = new OwnDataKept();
+  const checker = new DataKeptChecker();
   checker.stepped(life, { ...entry, effects: [effect] });
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }
@@ -60,7 +60,7 @@ test('the data of a removed member may be moved', async () => {
 });
 
 test('a cluster that forms and replaces a damaged disk moves no good data', async () => {
-  const checker = new OwnDataKept();
+  const checker = new DataKeptChecker();
   const run = await settledWorld([checker]);
   const damaged = machineAt(run.world, 1);
   const start = damaged.powerOff();

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Presence } from '../../../../src/simulation/checkers/presence.ts';
+import { ReachabilityTracker } from '../../../../src/simulation/checkers/presence.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { holdE2d, machineAt, settledWorld, type WorldRun } from './run-world.ts';
 
 describe('presence', () => {
-  const presence = { value: new Presence() };
+  const presence = { value: new ReachabilityTracker() };
   let run: WorldRun;
   let world: World;
 
@@ -12,7 +12,7 @@ describe('presence', () => {
     run = await settledWorld();
     world = run.world;
     holdE2d(world);
-    presence.value = new Presence();
+    presence.value = new ReachabilityTracker();
     await passLooking(1_000);
   });
 

@@ -1,13 +1,13 @@
 import { beforeAll, expect, test } from 'vitest';
 import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
 import type { DriverEntry } from '../../../../src/runtime/driver.ts';
-import { Reasons } from '../../../../src/simulation/checkers/reasons.ts';
-import type { Life } from '../../../../src/simulation/life.ts';
+import { EffectReasonChecker } from '../../../../src/simulation/checkers/reasons.ts';
+import type { SimulatedE2dProcess } from '../../../../src/simulation/life.ts';
 import { machineAt, settledWorld } from './run-world.ts';
 
 const reason = { rule: 'S16', sentence: 'e2d was told to stop, and etcd with it' };
 
-let life: Life;
+let life: SimulatedE2dProcess;
 let entry: DriverEntry;
 
 beforeAll(async () => {
@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 
 test('every effect in a forming cluster has a reason', async () => {
-  const checker = new Reasons();
+  const checker = new EffectReasonChecker();
   await settledWorld([checker]);
   expect(checker.violations).toEqual([]);
 });
@@ -34,7 +34,7 @@ test.each<[string, unknown]>([
   ['a meaningless sentence', { reason: { ...reason, sentence: '-' } }],
 ])('an effect with %s is reported', (_, input) => {
   const effect: StepEffect = { kind: 'start', id: 'stop', src: 'stopEtcd', input };
-  const checker = new Reasons();
+  const checker = new EffectReasonChecker();
   checker.stepped(life, { ...entry, effects: [effect] });
   expect(checker.violations).toEqual([
     { rule: 'reason', sentence: 'n1 began stop without a reason', atMs: 10_000 },
@@ -50,7 +50,7 @@ test('accepts an effect with a reason, and requires none of observers, timers or
     { kind: 'schedule', id: 'e', delayMs: 1, event: { type: 'later' } },
     { kind: 'cancel', id: 'f' },
   ];
-  const checker = new Reasons();
+  const checker = new EffectReasonChecker();
   checker.stepped(life, { ...entry, effects });
   expect(checker.violations).toEqual([]);
 });

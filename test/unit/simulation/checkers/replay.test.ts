@@ -1,6 +1,6 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { DriverEntry } from '../../../../src/runtime/driver.ts';
-import { Replay } from '../../../../src/simulation/checkers/replay.ts';
+import { ReplayChecker } from '../../../../src/simulation/checkers/replay.ts';
 import { Coverage } from '../../../../src/simulation/coverage.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { machineAt, settledWorld } from './run-world.ts';
@@ -22,7 +22,7 @@ describe('replay of the recorded steps', () => {
   });
 
   function sentences(): readonly string[] {
-    const checker = new Replay(new Coverage());
+    const checker = new ReplayChecker(new Coverage());
     checker.finish(world);
     expect(new Set(checker.violations.map(({ rule }) => rule)).size).toBeLessThanOrEqual(1);
     return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);

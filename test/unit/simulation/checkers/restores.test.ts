@@ -2,22 +2,22 @@ import { describe, expect, test } from 'vitest';
 import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
 import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
-import { Restores } from '../../../../src/simulation/checkers/restores.ts';
-import { sealed } from '../../../../src/simulation/etcd/keyspace.ts';
+import { RestoreChecker } from '../../../../src/simulation/checkers/restores.ts';
+import { withHash } from '../../../../src/simulation/etcd/keyspace.ts';
 import { restoredData } from '../../../../src/simulation/etcd/restored-data.ts';
-import type { Life } from '../../../../src/simulation/life.ts';
+import type { SimulatedE2dProcess } from '../../../../src/simulation/life.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { boundBy, planOf, restoredWorld, securedWorld } from './restored-world.ts';
 import { loseAll, machineAt, type WorldRun } from './run-world.ts';
 
-const content = sealed({ clusterId: 'c0', revision: 7, keys: [], leases: [], writes: [] });
-const other = sealed({ clusterId: 'c0', revision: 8, keys: [], leases: [], writes: [] });
+const content = withHash({ clusterId: 'c0', revision: 7, keys: [], leases: [], writes: [] });
+const other = withHash({ clusterId: 'c0', revision: 8, keys: [], leases: [], writes: [] });
 const pinned = { id: 'one', sha256: content.sha256, revision: 7 };
 
 /** Returns a world with snapshots and a checker for it. */
 async function watched() {
   let world: World | null = null;
-  const checker = new Restores(() => {
+  const checker = new RestoreChecker(() => {
     if (world === null) throw new Error('the world is not there yet');
     return world;
   });
@@ -38,7 +38,7 @@ function makeReady(run: WorldRun, plan: BootstrapPlan): void {
 }
 
 /** Acts as if the first machine acknowledged a plan after last reading `fact` from the store. */
-function pin(run: WorldRun, checker: Restores, plan: BootstrapPlan, fact: Fact | null): void {
+function pin(run: WorldRun, checker: RestoreChecker, plan: BootstrapPlan, fact: Fact | null): void {
   const life = machineAt(run.world, 0).lives.at(-1);
   const entry = life?.entries.at(-1);
   if (life === undefined || entry === undefined) throw new Error('n1 never ran');
@@ -48,7 +48,7 @@ function pin(run: WorldRun, checker: Restores, plan: BootstrapPlan, fact: Fact |
   const read = { type: 'store.read', atMs: 1, reading: { fact, sentence: '' } };
   const entries = fact === null ? [] : [{ ...entry, event: read }];
   const { machine, settings } = life;
-  const asIf = { machine, settings, entries } as unknown as Life;
+  const asIf = { machine, settings, entries } as unknown as SimulatedE2dProcess;
   checker.stepped(asIf, { ...entry, effects: [effect] });
 }
 
@@ -102,7 +102,7 @@ describe('the restored data', () => {
       disk.moveAside('test');
       const data = restoredData(plan, keyspace, config.urls.peerAdvertise);
       disk.stage({ planId: plan.id, data });
-      disk.placeStaged(plan.id);
+      disk.installStaged(plan.id);
       checker.happened({ kind: 'installed', machine: 'n1', plan });
     }
     expect(said()).toEqual([
@@ -194,8 +194,8 @@ describe('data on a disk', () => {
 
 test('a cluster that is restored from its backup store violates no rule', async () => {
   let world: World | null = null;
-  const checker = new Restores(() => world as unknown as World);
-  const late: Pick<Restores, 'happened' | 'stepped'> = {
+  const checker = new RestoreChecker(() => world as unknown as World);
+  const late: Pick<RestoreChecker, 'happened' | 'stepped'> = {
     happened: (event) => world && checker.happened(event),
     stepped: (life, entry) => world && checker.stepped(life, entry),
   };

@@ -1,12 +1,16 @@
 import type { Checker } from '../../../../src/simulation/checkers/checker.ts';
 import type { ConfigChangeEvent } from '../../../../src/simulation/etcd/events.ts';
 import type { SimulatedMachine } from '../../../../src/simulation/simulated-machine.ts';
-import { type ClusterDraft, World, type WorldWatcher } from '../../../../src/simulation/world.ts';
+import {
+  type ClusterSettings,
+  World,
+  type WorldWatcher,
+} from '../../../../src/simulation/world.ts';
 
 /** The address of a client that is not a node of the cluster. */
 const outside = '10.0.9.1';
 
-export const calmDraft: ClusterDraft = {
+export const calmDraft: ClusterSettings = {
   size: 3,
   healthCheckTimeoutMs: 5_000,
   learnerTimeoutMs: 5_000,
@@ -17,7 +21,7 @@ export const calmDraft: ClusterDraft = {
 };
 
 /** Configures a backup store, with a snapshot every few seconds. */
-export const withStore: Partial<ClusterDraft> = {
+export const withStore: Partial<ClusterSettings> = {
   snapshots: {
     intervalMs: 5_000,
     restorePolicy: 'auto',
@@ -42,7 +46,7 @@ type Watching = Partial<Pick<Checker, keyof WorldWatcher>>;
 /** A world whose machines have all started and have had time to form their cluster. */
 export async function settledWorld(
   checkers: readonly Watching[] = [],
-  draft: Partial<ClusterDraft> = {},
+  draft: Partial<ClusterSettings> = {},
 ): Promise<WorldRun> {
   const run = emptyWorld(checkers, draft);
   for (const machine of run.world.machines) machine.startE2d();
@@ -53,12 +57,12 @@ export async function settledWorld(
 /** A world in which nothing runs yet. */
 export function emptyWorld(
   checkers: readonly Watching[] = [],
-  draft: Partial<ClusterDraft> = {},
+  draft: Partial<ClusterSettings> = {},
 ): WorldRun {
   const changes: ConfigChangeEvent[] = [];
   const watcher: WorldWatcher = {
-    lifeBegan: (life) => {
-      for (const checker of checkers) checker.lifeBegan?.(life);
+    onProcessStart: (life) => {
+      for (const checker of checkers) checker.onProcessStart?.(life);
     },
     stepped: (life, entry) => {
       for (const checker of checkers) checker.stepped?.(life, entry);
@@ -116,7 +120,7 @@ export function holdE2d({ machines }: World): void {
 export async function loseAll({ world, pass }: WorldRun, keepsIdentity = true): Promise<void> {
   const starts = world.machines.map((machine) => {
     const start = machine.powerOff();
-    world.noteLoss(machine);
+    world.recordDiskLoss(machine);
     machine.disk.wipe();
     if (!keepsIdentity) machine.identity = null;
     return start;

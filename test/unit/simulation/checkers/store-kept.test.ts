@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { dataKey, metaKey, recordKey } from '../../../../src/backup/catalogue/layout.ts';
 import { BackupRetentionChecker } from '../../../../src/simulation/checkers/store-kept.ts';
-import { sealed } from '../../../../src/simulation/etcd/keyspace.ts';
+import { withHash } from '../../../../src/simulation/etcd/keyspace.ts';
 import type { StoredBody } from '../../../../src/simulation/store/stored-snapshot.ts';
 import { securedWorld } from './restored-world.ts';
 import { storeOf, withStore } from './run-world.ts';
@@ -54,7 +54,7 @@ test('a record that does not match the content violates S6', async () => {
   const { checker, said, newest, store } = await watched();
   const data = store.objects.get(dataKey(newest.id));
   if (data?.kind !== 'data') throw new Error('it has no data');
-  const keyspace = sealed({ ...data.keyspace, revision: 1 });
+  const keyspace = withHash({ ...data.keyspace, revision: 1 });
   store.put(dataKey(newest.id), { ...data, keyspace });
   checker.happened(created(newest.id, newest.record.lineage));
   expect(said()).toEqual([`S6 the content of ${newest.id} does not match its record`]);

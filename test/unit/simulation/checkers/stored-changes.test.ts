@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { dataKey } from '../../../../src/backup/catalogue/layout.ts';
-import { withChanges } from '../../../../src/simulation/store/make-again.ts';
+import { applyChanges } from '../../../../src/simulation/store/make-again.ts';
 import { changingWorld } from '../changing-world.ts';
 import { storeOf } from './run-world.ts';
 
@@ -18,7 +18,7 @@ async function watched() {
   if (data?.kind !== 'data') throw new Error('no snapshot was taken');
   const changes = store.segments.flatMap(([, segment]) => segment.changes);
   const choose = (taken: typeof changes) => {
-    const keyspace = withChanges(data.keyspace, taken);
+    const keyspace = applyChanges(data.keyspace, taken);
     const choice = { machine: 'n1', snapshotId, keyspace, shown: store.shownSegments };
     for (const one of [state, stored]) one.happened({ kind: 'chosen', ...choice, order: null });
   };

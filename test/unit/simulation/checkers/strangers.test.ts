@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Strangers } from '../../../../src/simulation/checkers/strangers.ts';
+import { UnrelatedClusterChecker } from '../../../../src/simulation/checkers/strangers.ts';
 import { startUnrelatedEtcd } from '../../../../src/simulation/neighbour.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { answerOf, machineAt, settledWorld } from './run-world.ts';
@@ -7,7 +7,7 @@ import { answerOf, machineAt, settledWorld } from './run-world.ts';
 const clientUrl = 'http://10.0.8.1:2379';
 
 function sentences(world: World): readonly string[] {
-  const checker = new Strangers();
+  const checker = new UnrelatedClusterChecker();
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }

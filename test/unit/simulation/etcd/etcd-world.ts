@@ -1,6 +1,6 @@
 import type { EtcdLaunch } from '../../../../machines/facts.ts';
-import type { EtcdEndpoint, StatusAnswer } from '../../../../src/etcd/client/endpoint.ts';
-import { faultOf } from '../../../../src/etcd/client/etcd-fault.ts';
+import type { EtcdEndpoint, StatusResponse } from '../../../../src/etcd/client/endpoint.ts';
+import { plainErrorOf } from '../../../../src/etcd/client/etcd-fault.ts';
 import { EtcdDisk } from '../../../../src/simulation/etcd/disk.ts';
 import { EtcdModel, type EtcdModelOptions } from '../../../../src/simulation/etcd/model.ts';
 import type { EtcdProcess } from '../../../../src/simulation/etcd/process.ts';
@@ -194,7 +194,7 @@ export class TestCluster {
         answer = { value };
       },
       (problem) => {
-        answer = { value: faultOf(problem).code };
+        answer = { value: plainErrorOf(problem).code };
       },
     );
     await this.clock.run(withinMs, () => answer !== undefined);
@@ -202,7 +202,7 @@ export class TestCluster {
     return answer.value;
   }
 
-  async status(name: string): Promise<StatusAnswer> {
+  async status(name: string): Promise<StatusResponse> {
     const status = await this.ask(this.node(name).endpoint.status());
     if (typeof status === 'string') throw new Error(status);
     return status;

@@ -14,9 +14,9 @@ import { concludeSize } from '../../../../src/etcd/membership/conclude.ts';
 import { clusterRecordKey, lockKey } from '../../../../src/etcd/membership/keys.ts';
 import type { MembershipDeps } from '../../../../src/etcd/membership/locked-work.ts';
 import {
-  orderSettings,
-  orderSize,
-  readOrders,
+  readClusterRequests,
+  requestResize,
+  requestSettings,
   writeSizeReached,
 } from '../../../../src/etcd/membership/member-orders.ts';
 import {
@@ -297,7 +297,7 @@ describe('e2d’s cluster changes', () => {
     const { endpoint } = cluster.leader;
     const ordered = async (size: number) => {
       const order = { by: 'ann', size, at: new Date(0) };
-      const ordered = await cluster.ask(orderSize(endpoint, order, {}));
+      const ordered = await cluster.ask(requestResize(endpoint, order, {}));
       return typeof ordered === 'string' ? 0 : (ordered.record.edition ?? 0);
     };
     const first = { lineage: 'l1', requiredSize: 3 };
@@ -317,9 +317,9 @@ describe('e2d’s cluster changes', () => {
     const { endpoint } = cluster.leader;
     await cluster.ask(writeClusterRecord(endpoint, { lineage: 'l1', requiredSize: 5 }));
     const order = { by: 'ann', size: 3, at: new Date(0) };
-    const seen = await cluster.ask(orderSize(endpoint, order, {}));
+    const seen = await cluster.ask(requestResize(endpoint, order, {}));
     await cluster.ask(writeSizeReached(endpoint, order, {}));
-    const next = await cluster.ask(orderSize(endpoint, { ...order, size: 1, seen }, {}));
+    const next = await cluster.ask(requestResize(endpoint, { ...order, size: 1, seen }, {}));
     expect(next).toMatchObject({ record: { requiredSize: 3, wantedSize: 1 } });
   });
 
@@ -327,11 +327,11 @@ describe('e2d’s cluster changes', () => {
     const cluster = await formed('abc');
     const { endpoint, name: nodeName } = cluster.leader;
     await cluster.ask(writeClusterRecord(endpoint, { lineage: 'l1', requiredSize: 1 }));
-    const seen = await cluster.ask(readOrders(endpoint, {}));
+    const seen = await cluster.ask(readClusterRequests(endpoint, {}));
     const order = { by: 'ann', size: 3, at: new Date(0), seen };
-    expect(await cluster.ask(orderSize(endpoint, order, {}))).toMatchObject({ orders: [{}] });
+    expect(await cluster.ask(requestResize(endpoint, order, {}))).toMatchObject({ orders: [{}] });
     // Both requests use the same view, so the second operator has not seen the first request.
-    const again = orderSize(endpoint, order, {}).catch(({ code }) => ({ code }));
+    const again = requestResize(endpoint, order, {}).catch(({ code }) => ({ code }));
     expect(await cluster.ask(again)).toEqual({ code: 'E2D_SUPERSEDED' });
     const { signal } = new AbortController();
     const concluded = async (size = 3) => {
@@ -351,7 +351,7 @@ describe('e2d’s cluster changes', () => {
     await cluster.ask(writeClusterRecord(endpoint, { lineage: 'l1', requiredSize: 1, settings }));
     const changed = (before: EtcdSettings) => ({ ...before, version: '3.5.30' });
     const order = { by: 'ann', what: 'etcd', at: new Date(0), since: '3.6.14', changed };
-    expect(await cluster.ask(orderSettings(endpoint, order, {}))).toMatchObject({
+    expect(await cluster.ask(requestSettings(endpoint, order, {}))).toMatchObject({
       record: { settings: { version: '3.6.14' }, wantedSettings: { version: '3.5.30' } },
     });
   });

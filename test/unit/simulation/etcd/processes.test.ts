@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { faultOf } from '../../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../../src/etcd/client/etcd-fault.ts';
 import { writeName } from '../../../../src/simulation/etcd/writes.ts';
 import { peerUrlOf, TestCluster } from './etcd-world.ts';
 
@@ -165,7 +165,7 @@ describe('a call', () => {
     await cluster.clock.run(1_000);
     cluster.node('b').process.resume();
     expect(await cluster.ask(waiting)).toHaveProperty('memberId');
-    const broken = a.status({ timeoutMs: 9_000 }).catch((problem) => faultOf(problem));
+    const broken = a.status({ timeoutMs: 9_000 }).catch((problem) => plainErrorOf(problem));
     cluster.node('b').process.pause();
     await cluster.clock.run(10);
     cluster.node('b').process.kill();
